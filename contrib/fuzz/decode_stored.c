@@ -78,7 +78,7 @@ fuzz_position(const uint8_t *bytes, size_t length)
 	FUZZ_REQUIRE(p2p_get_position(memory, w.length, &again) == P2P_OK);
 	FUZZ_REQUIRE(again.lsn == position.lsn && again.seq == position.seq &&
 				 again.stamp == position.stamp && again.floor == position.floor &&
-				 again.protocol == position.protocol &&
+				 again.protocol == position.protocol && again.hold == position.hold &&
 				 p2p_vector_equal(&again.vector, &position.vector));
 }
 
@@ -139,7 +139,10 @@ fuzz_body(const uint8_t *bytes, size_t length)
 			for (uint32_t c = 0; c < item.ncolumns; c++)
 			{
 				const P2pValue *value = &body.new_values[c];
+				P2pReference reference;
 
+				if (p2p_reference_parse(value, &reference))
+					FUZZ_REQUIRE(reference.seq > 0 && reference.change > 0);
 				FUZZ_REQUIRE(value->length == 0 || (value->data >= bytes &&
 													value->data + value->length <= bytes + length));
 			}

@@ -36,7 +36,7 @@ FOLDERS := $(BUILD)/core $(BUILD)/sim_objects $(BUILD)/exhaustive_objects $(BUIL
 
 all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
-		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids
+		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids $(BUILD)/hold
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
 	@$(CC) -std=c11 -O2 -g $(WARNINGS) -MMD -MP -c $< -o $@
@@ -104,6 +104,9 @@ $(BUILD)/release: release/release.c $(MODEL) | $(FOLDERS)
 $(BUILD)/ids: ids/ids.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
+$(BUILD)/hold: hold/hold.c $(MODEL) $(CORE)/p2p_hold.h | $(FOLDERS)
+	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
+
 TERMS := terms/group.c terms/group.h $(wildcard $(CORE)/*.h) \
 	$(patsubst %,$(CORE)/p2p_%.c,terms election_state succession elector voids awaited vector buf types)
 
@@ -143,7 +146,7 @@ OPS = 3
 MODE = claims
 exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
-		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids
+		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids $(BUILD)/hold
 	@$(BUILD)/incarnation
 	@$(BUILD)/await
 	@$(BUILD)/repair
@@ -157,13 +160,14 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/rep
 	@$(BUILD)/commit
 	@$(BUILD)/release
 	@$(BUILD)/ids
+	@$(BUILD)/hold
 	@$(BUILD)/exhaustive ops=$(OPS) $(MODE) $(if $(ONLY),only=$(ONLY)) $(if $(KEYS),keys=$(KEYS)) \
 		$(if $(PART),part=$(PART)) \
 		$(if $(PLANT),plant=$(PLANT) -v)
 
 exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
-		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids
+		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids $(BUILD)/hold
 	@$(BUILD)/incarnation plants
 	@$(BUILD)/await plants
 	@$(BUILD)/repair plants
@@ -177,6 +181,7 @@ exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUI
 	@$(BUILD)/commit plants
 	@$(BUILD)/release plants
 	@$(BUILD)/ids plants
+	@$(BUILD)/hold plants
 	@$(BUILD)/exhaustive plants
 
 DEPTH = 8

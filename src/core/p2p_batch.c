@@ -18,6 +18,7 @@
 #define FLAG_PARTIAL 0x01
 #define FLAG_NOT_FINAL 0x02
 #define FLAG_TENURE 0x04
+#define FLAG_HOLD 0x08
 #define FLAGS_AT 6
 #define LZ4_MAX_RATIO 255 /* one byte of an LZ4 block expands to at most this many */
 
@@ -59,6 +60,8 @@ put_header(P2pWriter *w, const P2pBatch *batch)
 		flags |= FLAG_NOT_FINAL;
 	if (batch->tenure != 0)
 		flags |= FLAG_TENURE;
+	if (batch->held != 0)
+		flags |= FLAG_HOLD;
 
 	p2p_put_bytes(w, magic, sizeof(magic));
 	p2p_put_u8(w, batch->protocol);
@@ -78,6 +81,8 @@ put_header(P2pWriter *w, const P2pBatch *batch)
 	p2p_put_vector(w, &batch->deps);
 	if (batch->tenure != 0)
 		p2p_put_u64(w, batch->tenure);
+	if (batch->held != 0)
+		p2p_put_varint(w, batch->held);
 }
 
 /*
@@ -132,7 +137,7 @@ get_preamble(P2pReader *r, P2pBatch *batch)
 	if (memcmp(found, magic, sizeof(magic)) != 0)
 		return P2P_CORRUPT;
 	if (!p2p_version_is_readable(batch->protocol) ||
-		(flags & ~(FLAG_PARTIAL | FLAG_NOT_FINAL | FLAG_TENURE)) != 0)
+		(flags & ~(FLAG_PARTIAL | FLAG_NOT_FINAL | FLAG_TENURE | FLAG_HOLD)) != 0)
 		return P2P_BAD_VERSION;
 	if (zero != 0)
 		return P2P_CORRUPT;
@@ -155,16 +160,13 @@ get_fields(P2pReader *r, P2pBatch *batch)
 	batch->raw_length = p2p_get_u32(r);
 }
 
-/*
- * Parse a batch of exactly `length` bytes. batch->body and batch->signature point into `bytes`. For
- * an incomplete batch, the result is P2P_TORN, or P2P_CORRUPT if the batch ends within its deps.
- */
 P2pStatus
-p2p_batch_parse(const void *bytes, size_t length, P2pBatch *batch)
+p2p_batch_parse_header(const void *bytes, size_t length, P2pBatch *batch)
 {
 	P2pReader r;
 	P2pStatus status;
 	bool has_tenure;
+	bool has_hold;
 
 	p2p_reader_init(&r, bytes, length);
 	status = get_preamble(&r, batch);
@@ -180,15 +182,30 @@ p2p_batch_parse(const void *bytes, size_t length, P2pBatch *batch)
 	p2p_get_vector(&r, &batch->deps);
 	has_tenure = (r.data[FLAGS_AT] & FLAG_TENURE) != 0;
 	batch->tenure = has_tenure ? p2p_get_u64(&r) : 0;
-	if (r.bad || has_tenure != (batch->tenure != 0))
+	has_hold = (r.data[FLAGS_AT] & FLAG_HOLD) != 0;
+	batch->held = has_hold ? p2p_get_varint(&r) : 0;
+	if (r.bad || has_tenure != (batch->tenure != 0) || has_hold != (batch->held != 0) ||
+		batch->held > batch->span.first_seq)
 		return P2P_CORRUPT;
 	batch->signature = p2p_get_bytes(&r, P2P_SIGNATURE_SIZE);
 	batch->header_length = r.pos;
-	batch->body = p2p_get_bytes(&r, batch->body_length);
-	if (r.bad)
-		return P2P_TORN;
-	if (p2p_reader_left(&r) > 0)
-		return P2P_CORRUPT;
+	return r.bad ? P2P_TORN : P2P_OK;
+}
+
+/*
+ * Parse a batch of exactly `length` bytes. batch->body and batch->signature point into `bytes`. For
+ * an incomplete batch, the result is P2P_TORN, or P2P_CORRUPT if the batch ends within its deps.
+ */
+P2pStatus
+p2p_batch_parse(const void *bytes, size_t length, P2pBatch *batch)
+{
+	P2pStatus status = p2p_batch_parse_header(bytes, length, batch);
+
+	if (status != P2P_OK)
+		return status;
+	if (length - batch->header_length != batch->body_length)
+		return length - batch->header_length < batch->body_length ? P2P_TORN : P2P_CORRUPT;
+	batch->body = (const uint8_t *) bytes + batch->header_length;
 	p2p_hash(bytes, batch->header_length, NULL, 0, batch->hash);
 	return P2P_OK;
 }

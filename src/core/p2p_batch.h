@@ -7,7 +7,8 @@
  *	       0    4  magic "P2PB"
  *	       4    1  protocol version in which it is written (p2p_version.h)
  *	       5    1  compression of the body: 0 none, 1 LZ4 block
- *	       6    1  flags: 1 = a part of a large transaction, 2 = not its last part, 4 = tenure
+ *	       6    1  flags: 1 = a part of a large transaction, 2 = not its last part, 4 = tenure,
+ *	               8 = hold
  *	       7    1  zero
  *	       8   16  group id
  *	      24   16  origin: node id
@@ -20,7 +21,8 @@
  *	     104   32  BLAKE2b-256 of the stored body
  *	     136    4  length of the body as stored
  *	     140    4  length of the body unpacked
- *	     144    v  deps of the first transaction (p2p_put_vector); with flag 4, then u64 tenure
+ *	     144    v  deps of the first transaction (p2p_put_vector); with flag 4, then u64 tenure;
+ *	               with flag 8, then varint held
  *	    144+v  64  Ed25519 signature by the origin of all bytes before it, tag "replp2p batch 1"
  *	    208+v      body as stored
  *
@@ -44,7 +46,7 @@
  * Sizes in bytes: the header of a batch before its deps, the longest header, and the longest body.
  */
 #define P2P_BATCH_FIXED_SIZE 144
-#define P2P_BATCH_MAX_HEADER (P2P_BATCH_FIXED_SIZE + P2P_VECTOR_MAX_SIZE + 8 + P2P_SIGNATURE_SIZE)
+#define P2P_BATCH_MAX_HEADER (P2P_BATCH_FIXED_SIZE + P2P_VECTOR_MAX_SIZE + 18 + P2P_SIGNATURE_SIZE)
 #define P2P_BATCH_MAX_BODY ((uint32_t) 512 * 1024 * 1024)
 /* A body always has room for a row of this size, after its earlier changes. */
 #define P2P_BATCH_MAX_ROW ((uint32_t) 475 * 1024 * 1024)
@@ -65,6 +67,11 @@ typedef struct P2pBatch
 	 * (p2p_terms.c). They then all have the same deps of other origins.
 	 */
 	uint64_t tenure;
+	/*
+	 * This batch and later ones may refer to so many transactions, up to first_seq and with its
+	 * earlier parts (p2p_hold.h). 0: they refer to nothing before this batch.
+	 */
+	uint64_t held;
 	uint32_t raw_length; /* length of the uncompressed body */
 	/* p2p_batch_parse() and p2p_batch_seal() set the remaining fields. */
 	uint8_t body_hash[P2P_HASH_SIZE];
@@ -91,6 +98,8 @@ P2pStatus p2p_batch_seal(P2pBatch *batch, const void *body, uint32_t body_length
  * are valid.
  */
 P2pStatus p2p_batch_parse(const void *bytes, size_t length, P2pBatch *batch);
+/* The same for the header alone, after which the bytes may end. Sets neither body nor hash. */
+P2pStatus p2p_batch_parse_header(const void *bytes, size_t length, P2pBatch *batch);
 
 /*
  * Check that a parsed batch belongs to `group`, that public_key is the key of its origin, and that

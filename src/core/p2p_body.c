@@ -141,11 +141,39 @@ p2p_body_put_delete(P2pWriter *w, uint32_t relno)
 	p2p_put_varint(w, relno);
 }
 
-/* Does a value of this kind carry bytes? */
-static inline bool
-kind_has_data(uint8_t kind)
+P2pValue
+p2p_reference_value(const P2pReference *reference, uint8_t bytes[P2P_REFERENCE_MAX_SIZE])
 {
-	return kind == P2P_VALUE_BINARY || kind == P2P_VALUE_TEXT;
+	P2pWriter w;
+
+	p2p_writer_init(&w, bytes, P2P_REFERENCE_MAX_SIZE);
+	p2p_put_varint(&w, reference->seq);
+	p2p_put_varint(&w, reference->change);
+	p2p_put_varint(&w, reference->column);
+	p2p_put_varint(&w, reference->size);
+	return (P2pValue) {P2P_VALUE_REFERENCE, bytes, w.length};
+}
+
+static uint32_t
+get_small_varint(P2pReader *r)
+{
+	uint64_t n = p2p_get_varint(r);
+
+	r->bad |= n > UINT32_MAX;
+	return (uint32_t) n;
+}
+
+bool
+p2p_reference_parse(const P2pValue *value, P2pReference *reference)
+{
+	P2pReader r;
+
+	p2p_reader_init(&r, value->data, value->length);
+	reference->seq = p2p_get_varint(&r);
+	reference->change = get_small_varint(&r);
+	reference->column = get_small_varint(&r);
+	reference->size = get_small_varint(&r);
+	return !r.bad && p2p_reader_left(&r) == 0 && reference->seq > 0 && reference->change > 0;
 }
 
 /* Write one value of a tuple. */
@@ -155,7 +183,7 @@ p2p_body_put_value(P2pWriter *w, const P2pValue *value)
 	size_t length = value->length;
 	uint8_t *at;
 
-	if (!kind_has_data((uint8_t) value->kind))
+	if (!p2p_kind_has_data((uint8_t) value->kind))
 	{
 		p2p_put_u8(w, (uint8_t) value->kind);
 		return;
@@ -334,6 +362,7 @@ get_value(P2pReader *in, P2pValue *value)
 	{
 		case P2P_VALUE_BINARY:
 		case P2P_VALUE_TEXT:
+		case P2P_VALUE_REFERENCE:
 			value->data = p2p_get_block(in, P2P_MAX_VALUE, &value->length);
 			break;
 		case P2P_VALUE_NULL:
@@ -357,7 +386,7 @@ get_tuple(P2pReader *in, P2pValue *values, uint32_t ncolumns)
 		size_t left = in->length - in->pos;
 		P2pValue *value = &values[i];
 
-		if (left >= 2 && kind_has_data(at[0]) && at[1] < SHORT_VALUE && at[1] <= left - 2)
+		if (left >= 2 && p2p_kind_has_data(at[0]) && at[1] < SHORT_VALUE && at[1] <= left - 2)
 		{
 			value->kind = (P2pValueKind) at[0];
 			value->data = at + 2;

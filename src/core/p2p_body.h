@@ -19,6 +19,7 @@
  *	TRUNCATE 'T' u8 flags, varint n, n * varint relno
  *	COMMIT   'C' (absent from a part that is not final)
  *	tuple    := ncolumns * { u8 kind, [block value] }
+ *	reference:= varint seq, varint change, varint column, varint size: the value of kind 'r'
  *
  * Every part of a large transaction (see p2p_cursor.h) begins with the transaction's BEGIN. ONLY
  * APPEND: tags, kinds and flags are in messages and on disk.
@@ -51,13 +52,14 @@ typedef enum P2pTag
 /* The tag of LOAD. A reader returns it as P2P_TAG_INSERT, and sets P2pItem.is_loaded. */
 #define P2P_LOAD_BYTE 'L'
 
-/* The first byte of a column value in a tuple. Only binary and text values have data. */
+/* The first byte of a column value in a tuple. Binary and text values and references have data. */
 typedef enum P2pValueKind
 {
 	P2P_VALUE_NULL = 'n',
 	P2P_VALUE_BINARY = 'b',
 	P2P_VALUE_TEXT = 't',
-	P2P_VALUE_UNCHANGED = 'u', /* unchanged TOAST value that the WAL does not contain */
+	P2P_VALUE_UNCHANGED = 'u', /* unchanged TOAST value that is omitted */
+	P2P_VALUE_REFERENCE = 'r', /* unchanged TOAST value that an earlier change has sent */
 	P2P_VALUE_ABSENT = '-'     /* not part of this tuple, which contains only the key */
 } P2pValueKind;
 
@@ -76,6 +78,35 @@ typedef struct P2pValue
 	const uint8_t *data; /* points into the body */
 	size_t length;
 } P2pValue;
+
+static inline bool
+p2p_kind_has_data(uint8_t kind)
+{
+	return kind == P2P_VALUE_BINARY || kind == P2P_VALUE_TEXT || kind == P2P_VALUE_REFERENCE;
+}
+
+/* Return whether a tuple only says of a value that the update has left it unchanged. */
+static inline bool
+p2p_value_is_unchanged(const P2pValue *value)
+{
+	return value->kind == P2P_VALUE_UNCHANGED || value->kind == P2P_VALUE_REFERENCE;
+}
+
+/* Where the change log of the same origin has a value: its anchor (p2p_hold.h). */
+typedef struct P2pReference
+{
+	uint64_t seq;
+	uint32_t change; /* in that transaction, from 1 */
+	uint32_t column; /* in the new tuple of that change, from 0 */
+	uint32_t size;   /* bytes of the value as the origin stores it, without compression */
+} P2pReference;
+
+#define P2P_REFERENCE_MAX_SIZE 25
+
+/* Return the value that stands for a reference. Its data is in `bytes`. */
+P2pValue p2p_reference_value(const P2pReference *reference, uint8_t bytes[P2P_REFERENCE_MAX_SIZE]);
+/* Read a value of the kind P2P_VALUE_REFERENCE. Returns false if it is malformed. */
+bool p2p_reference_parse(const P2pValue *value, P2pReference *reference);
 
 /* The description of one column in a RELATION item. */
 typedef struct P2pColumn

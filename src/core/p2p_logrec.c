@@ -117,6 +117,8 @@ p2p_put_position(P2pWriter *w, const P2pPosition *position)
 	p2p_put_varint(w, position->led_seq);
 	p2p_put_varint(w, position->led_tenure);
 	p2p_put_u64(w, position->salt);
+	if (position->hold != 0)
+		p2p_put_varint(w, position->hold);
 }
 
 /* Read the whole payload of a POSITION record. Returns P2P_OK or P2P_CORRUPT. */
@@ -135,5 +137,8 @@ p2p_get_position(const void *bytes, size_t length, P2pPosition *position)
 	position->led_seq = p2p_get_varint(&r);
 	position->led_tenure = p2p_get_varint(&r);
 	position->salt = p2p_get_u64(&r);
+	position->hold = 0;
+	if (p2p_reader_left(&r) > 0 && (position->hold = p2p_get_varint(&r)) == 0)
+		return P2P_CORRUPT;
 	return (r.bad || p2p_reader_left(&r) > 0) ? P2P_CORRUPT : P2P_OK;
 }

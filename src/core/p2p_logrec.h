@@ -13,7 +13,8 @@
  *
  * POSITION payload (only in the node's own log): u64 lsn, u64 seq, i64 stamp of the last local
  * transaction, i64 floor, vector (the applied vector as capture had read it from the WAL up to lsn,
- * own component = seq), u8 protocol version, varint led_seq, varint led_tenure, u64 salt.
+ * own component = seq), u8 protocol version, varint led_seq, varint led_tenure, u64 salt,
+ * and varint hold unless that is 0.
  * BATCH payload: p2p_batch.h. ONLY APPEND to the types.
  */
 #ifndef P2P_LOGREC_H
@@ -74,10 +75,11 @@ typedef struct P2pPosition
 	uint64_t led_seq; /* last local transaction that names a tenure, or 0 */
 	uint64_t led_tenure;
 	uint64_t salt; /* random, and the same in the whole log; set by the writer of the log */
+	uint64_t hold; /* P2pHold.seq for the batches that follow */
 } P2pPosition;
 
 /* Maximum size in bytes of an encoded P2pPosition. */
-#define P2P_POSITION_MAX_SIZE (61 + P2P_VECTOR_MAX_SIZE)
+#define P2P_POSITION_MAX_SIZE (71 + P2P_VECTOR_MAX_SIZE)
 void p2p_put_position(P2pWriter *w, const P2pPosition *position);
 P2pStatus p2p_get_position(const void *bytes, size_t length, P2pPosition *position);
 

@@ -35,6 +35,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* From this version on, an update may refer to a large value, or omit it (p2p_hold.h). */
+#define P2P_PROTOCOL_REFERENCES 2
+
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions
 {

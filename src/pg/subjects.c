@@ -21,6 +21,7 @@
 #include "membership/clones.h"
 #include "node/progress/acks.h"
 #include "node/progress/apply_status.h"
+#include "node/subjects/anchors.h"
 #include "node/subjects/closure_state.h"
 #include "node/subjects/conflict_counts.h"
 #include "node/progress/contacts.h"
@@ -71,6 +72,7 @@ typedef struct NodeSubjects
 	RpPlacementState placement;
 	RpLastId last_id;
 	RpRefusals refusals;
+	RpAnchors anchors;
 } NodeSubjects;
 
 typedef struct Subjects
@@ -111,6 +113,7 @@ static const NamedLock node_locks[] = {
 	{offsetof(NodeSubjects, verifications.lock), "replp2p_verifications"},
 	{offsetof(NodeSubjects, placement.job.lock), "replp2p_placement"},
 	{offsetof(NodeSubjects, refusals.lock), "replp2p_refusals"},
+	{offsetof(NodeSubjects, anchors.lock), "replp2p_anchors"},
 };
 
 /* The arrays with an entry for each process follow the last node. */
@@ -166,6 +169,7 @@ node_init(RpNode *node, NodeSubjects *subjects)
 	node->placement = &subjects->placement;
 	node->last_id = &subjects->last_id;
 	node->refusals = &subjects->refusals;
+	node->anchors = &subjects->anchors;
 
 	ConditionVariableInit(&node->progress->captured_cv);
 	ConditionVariableInit(&node->progress->applied_cv);
@@ -215,6 +219,7 @@ node_reset(RpNode *node)
 	RESET(node->verifications, lock, entries);
 	RESET(node->placement, job.lock, job.dboid);
 	RESET(node->refusals, lock, entries);
+	RESET(node->anchors, lock, origin);
 	memset(&node->closure->phase, 0, sizeof(RpClosureState) - offsetof(RpClosureState, phase));
 	memset(node->hurry, 0, sizeof(*node->hurry));
 	memset(node->stats, 0, sizeof(*node->stats));

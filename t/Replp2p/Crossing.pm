@@ -107,6 +107,13 @@ sub _refill
 	$self->{round}++;
 	$self->run([ 'a', 'plain' ], 1, [ map { [ $_, 'truncate' ] } $self->tables ], unprepared => 1);
 	$self->settle;
+	# The next updates of half of the rows then only refer to their large values.
+	my $sql = join '', map { 'UPDATE ' . $_->name . " SET w = w WHERE id::int % 2 = 0;\n" } grep { $_->has('toast') } $self->tables;
+	foreach my $name ($sql ? grep { $self->{g}->sql($_, 'SHOW transaction_read_only') eq 'off' } 'a', 'b' : ())
+	{
+		$self->{g}->sql($name, $sql);
+		$self->settle;
+	}
 }
 
 #

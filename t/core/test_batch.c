@@ -100,7 +100,7 @@ test_batch_offsets_are_as_documented(void **unused)
 	(void) unused;
 	describe(&s);
 	assert_int_equal(seal(&s), P2P_OK);
-	assert_memory_equal(s.bytes, "P2PB\1\0\0\0", 8);
+	assert_memory_equal(s.bytes, "P2PB\2\0\0\0", 8);
 	assert_memory_equal(s.bytes + 8, &s.group, P2P_ID_SIZE);
 	assert_memory_equal(s.bytes + 24, &s.batch.origin.id, P2P_ID_SIZE);
 	assert_memory_equal(s.bytes + 72, s.batch.previous_hash, P2P_HASH_SIZE);
@@ -336,7 +336,7 @@ test_batch_unknown_versions_are_told_apart(void **unused)
 	s.bytes[4] = 0;
 	assert_int_equal(p2p_batch_parse(s.bytes, s.length, &found), P2P_BAD_VERSION);
 	s.bytes[4] = p2p_versions.newest;
-	s.bytes[6] = 8;
+	s.bytes[6] = 16;
 	assert_int_equal(p2p_batch_parse(s.bytes, s.length, &found), P2P_BAD_VERSION);
 	s.bytes[6] = 0;
 	s.bytes[7] = 1;
@@ -362,10 +362,12 @@ test_batch_largest_header_fits_and_one_byte_less_does_not(void **unused)
 		assert_true(p2p_vector_set(&s.batch.deps, &origin, UINT64_MAX));
 	}
 	s.batch.tenure = 7;
+	s.batch.held = s.batch.span.first_seq = s.batch.span.last_seq = UINT64_MAX;
 	assert_int_equal(seal(&s), P2P_OK);
 	assert_int_equal(s.batch.header_length, P2P_BATCH_MAX_HEADER);
 	assert_int_equal(receive(&s, s.bytes, s.length, &found), P2P_OK);
 	assert_int_equal(found.tenure, 7);
+	assert_true(found.held == UINT64_MAX);
 	for (size_t capacity = 0; capacity < P2P_BATCH_MAX_HEADER; capacity += 61)
 		assert_int_equal(p2p_batch_seal(&s.batch, body, sizeof(body), s.secret_key, s.bytes,
 										capacity),

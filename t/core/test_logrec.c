@@ -153,6 +153,7 @@ write_position(uint8_t memory[P2P_POSITION_MAX_SIZE], uint32_t n, P2pPosition *p
 	position->led_seq = UINT64_MAX;
 	position->led_tenure = UINT64_MAX - 1;
 	position->salt = UINT64_MAX - 2;
+	position->hold = n == P2P_MAX_MEMBERS ? UINT64_MAX - 3 : 0;
 	for (uint32_t i = 0; i < n; i++)
 		assert_true(
 			p2p_vector_set(&position->vector, &(P2pOrigin) {{{(uint8_t) i}}, 1}, UINT64_MAX - i));
@@ -179,7 +180,7 @@ test_logrec_position_round_trips(void **unused)
 	assert_true(found.stamp == position.stamp);
 	assert_true(found.floor == position.floor);
 	assert_int_equal(found.protocol, 3);
-	assert_true(found.salt == position.salt);
+	assert_true(found.salt == position.salt && found.hold == position.hold);
 	assert_true(found.led_seq == position.led_seq && found.led_tenure == position.led_tenure);
 	assert_true(p2p_vector_equal(&found.vector, &position.vector));
 }

@@ -1,7 +1,7 @@
 # replp2p is updated on one node after the other, while the other nodes write.
 #
-# There are three releases: the current one speaks protocol version 1, the next one versions 1 and
-# 2, and a later one versions 2 and 3.
+# There are three releases: the current one is made to speak protocol version 1, the next one
+# versions 1 and 2, and a later one versions 2 and 3.
 #  - The current and the next release share a group. All nodes write version 1, which all can read.
 #  - A member with the later release has no version in common with the current one. Both report
 #    this, with both versions and what to update, and lose nothing.
@@ -19,9 +19,10 @@ use Replp2p::Ends;
 
 may_end(qr/^(?:capture|gossip): .*(?:written by a newer release|is too new for this group)/);
 
+my $first = Replp2p->other_release('0.2.0', 1, 1);
 my $next = Replp2p->other_release('0.3.0', 1, 2);
 my $later = Replp2p->other_release('0.4.0', 2, 3);
-my $g = Replp2p->group([ 'a', 'b', 'c' ], options => { c => { install_path => $next } }, schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b', 'c' ], install_path => $first, options => { c => { install_path => $next } }, schema => <<'SQL');
 CREATE TABLE t (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), node text);
 SQL
 
@@ -153,7 +154,7 @@ $g->set('a', 'replp2p.unreachable_peers', 'b, c');
 $g->eventually($_, "SELECT NOT connected FROM replp2p.stat_links WHERE node_name = 'a'") foreach 'b', 'c';
 $g->sql('b', 'ALTER EXTENSION replp2p UPDATE');
 writes($_, 2) foreach 'b', 'c';
-$g->add_cluster('d');
+$g->add_cluster('d', install_path => $first);
 $g->join('d', 'a');
 is($g->log_version('a', 'a'), 1, 'a node that has not heard of it admits an old one');
 finds('d', qr/node "b" speaks version 2, this node version 1; Update replp2p on this node/, 'which the others refuse');
@@ -179,7 +180,7 @@ is($g->log_version('b', 'a'), 2, 'nor the version');
 # Too old to join or to return.
 #
 
-my $old = Replp2p->cluster('old');
+my $old = Replp2p->cluster('old', install_path => $first);
 my $versions = 'That server supports protocol version 2, but this server supports version 1.';
 is($old->safe_psql('postgres',
 		sprintf("SELECT status, detail, hint FROM replp2p.preflight('%s') WHERE check_name = 'dsn'", $g->dsn_of('a'))),
@@ -192,7 +193,7 @@ isnt($old->psql('postgres', sprintf("SELECT replp2p.join_group('old', '%s', '%s'
 like($err, qr/the sponsor's dsn in the invite leads to a server whose replp2p is too new for this one\n.*\Q$versions\E\n.*Update replp2p on this server\./,
 	'join_group() says the same');
 
-$g->install('b', undef);
+$g->install('b', $first);
 finds('a', qr/^CRITICAL; no common protocol version: node "b" speaks version 1, this node version 2; Update replp2p on node "b"\./,
 	'a member that goes back to the old release is named');
 ok($g->eventually('b', <<'SQL'), 'and says itself why it stands still');

@@ -116,10 +116,18 @@ cases([qw(a b)],
 			$g->eventually('a', "SELECT n = $n FROM t") or die 'the subscription is behind';
 		}
 
+		# Capture could refer to the values that it has sent before.
+		my sub anchors_forget
+		{
+			$g->sql('a', 'SELECT pg_terminate_backend(pid, 60000) FROM replp2p.stat_capture');
+			$g->up('a');
+		}
+
 		publish(1);
 		$g->sync;
 		behind($overwrite, sub { publish(2) });
 		$g->same('t', 'capture reads the values of a subscription from the table');
+		anchors_forget();
 		behind('SELECT', sub { publish(3); $g->sql('a', 'VACUUM FULL t') });
 		$g->same('parent', 'if they are gone, a row keeps its values and its partition');
 		behind($overwrite, sub { publish(4); $g->sql('a', 'VACUUM FULL t') });

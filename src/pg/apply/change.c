@@ -48,6 +48,8 @@
 #include "rows/row_decode.h"
 #include "rows/triggers.h"
 #include "schema/late_rows/translate.h"
+#include "tables/excluded.h"
+#include "versions/references.h"
 #include "versions/step.h"
 
 static void control_apply(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
@@ -55,6 +57,8 @@ static void control_apply(RpApplyTransaction *txn, RpRelationMap *map, P2pTag ta
 static void control_carry_out(RpApplyTransaction *txn, RpOpenRelation *open, RpControlStep step);
 static void values_decode(RpOpenRelation *open, const P2pValue *old_values,
 						  const P2pValue *new_values);
+static const P2pValue *references_prepare(RpApplyTransaction *txn, RpOpenRelation *open,
+										  bool is_in_place, const P2pValue *values);
 static void slots_clear(RpOpenRelation *open);
 static void change_reroute(RpApplyTransaction *txn, RpRelationMap *map,
 						   const RpMovedChange *change);
@@ -83,6 +87,8 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 		(void) rp_run_flush(txn); /* the change may concern a row of the run */
 
 	rp_owner_begin(map->role, &before);
+	moved = (RpMovedChange) {tag, NULL, new_values}; /* resolved values would not outlive a half */
+	new_values = references_prepare(txn, open, tag == P2P_TAG_UPDATE && !old_values, new_values);
 	values_decode(open, old_values, new_values);
 	if (map->has_key && old_values && !map->key_was_sent)
 	{
@@ -93,7 +99,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 	}
 	if ((map->has_key || map->by_former_key) && old_values)
 		old_key_check(open, new_values != NULL);
-	moved = (RpMovedChange) {tag, old_values, new_values};
+	moved.old_values = old_values;
 	/* VALUES have a key, but perhaps not the columns by which the table is partitioned */
 	if (tag != P2P_TAG_VALUES && rp_partitions_differ(txn, open, &moved))
 	{
@@ -129,6 +135,7 @@ rp_apply_certify_tracked(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag
 	rp_owner_begin(map->role, &before);
 	if (old_values)
 		rp_values_to_slot(map, old_values, open->old, NULL, NULL);
+	new_values = rp_references_resolve(txn->node, txn->slot_version.slot, map, new_values);
 	if (new_values)
 		rp_values_to_slot(map, new_values, open->incoming, open->given, open->unavailable);
 	txn->step = op == P2P_OP_DELETE ? rp_step_removing(txn->item) : rp_step_storing(txn->item);
@@ -219,6 +226,28 @@ values_decode(RpOpenRelation *open, const P2pValue *old_values, const P2pValue *
 		rp_values_to_slot(map, new_values, open->incoming, open->given, open->unavailable);
 }
 
+/*
+ * Return the new row of a change with the values to which it refers. An update in place may not
+ * need them, so key.c decides there. That relies on the version of the local row. But a row that is
+ * being copied can have changes that its version does not show.
+ */
+static const P2pValue *
+references_prepare(RpApplyTransaction *txn, RpOpenRelation *open, bool is_in_place,
+				   const P2pValue *values)
+{
+	const RpRelationMap *map = open->map;
+
+	open->references = NULL;
+	if (!rp_references_exist(map, values))
+		return values;
+	if (is_in_place && map->has_key && map->key_was_sent && !map->by_former_key && !map->converts &&
+		txn->node->status == RP_NODE_ACTIVE && rp_table_aside(map->relid) == RP_NOT_ASIDE)
+		return open->references = values;
+	if (txn->is_parallel)
+		rp_apply_require_alone(txn);
+	return rp_references_resolve(txn->node, txn->slot_version.slot, map, values);
+}
+
 static void
 slots_clear(RpOpenRelation *open)
 {
@@ -226,7 +255,7 @@ slots_clear(RpOpenRelation *open)
 	ExecClearTuple(open->found);
 	ExecClearTuple(open->incoming);
 	ExecClearTuple(open->old);
-	open->old_values = NULL;
+	open->old_values = open->references = NULL;
 	ExecClearTuple(open->store);
 	ResetPerTupleExprContext(open->estate);
 }

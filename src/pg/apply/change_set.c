@@ -99,7 +99,7 @@ row_add(RpChangeSet *set, const P2pValue *row, uint32 n, size_t max_value, P2pVa
 	{
 		P2pValue *value = &(*copy)[i];
 
-		if (value->kind != P2P_VALUE_BINARY && value->kind != P2P_VALUE_TEXT)
+		if (!p2p_kind_has_data(value->kind))
 			*value = (P2pValue) {value->kind};
 		else if (value->length > max_value)
 			*value = (P2pValue) {P2P_VALUE_ABSENT};

@@ -188,7 +188,9 @@ supersedes(const RpSetTable *table, const RpSetChange *later, const RpSetChange 
 		return false;
 	for (uint32 i = 0; i < table->described.ncolumns; i++)
 	{
-		if (later->new_values[i].kind == P2P_VALUE_UNCHANGED ||
+		/* the local row has an unchanged value only if the earlier update has left it, too */
+		if ((p2p_value_is_unchanged(&later->new_values[i]) &&
+			 !values_are_identical(&later->new_values[i], &earlier->new_values[i])) ||
 			later->new_values[i].kind == P2P_VALUE_ABSENT)
 			return false;
 		if (later->old_values != NULL && later->old_values[i].kind != P2P_VALUE_ABSENT &&

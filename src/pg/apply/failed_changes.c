@@ -352,7 +352,7 @@ image_of(const RpFailure *failure, const P2pValue *values, bool key_only, Oid ta
 		const P2pColumn *column = &failure->columns[i];
 		RpImageColumn *out = &columns[n];
 
-		if (values[i].kind == P2P_VALUE_ABSENT || values[i].kind == P2P_VALUE_UNCHANGED ||
+		if (values[i].kind == P2P_VALUE_ABSENT || p2p_value_is_unchanged(&values[i]) ||
 			(key_only && (column->flags & P2P_COLUMN_KEY) == 0) || is_secret(failure, column) ||
 			!pg_verifymbstr(column->name, (int) strlen(column->name), true))
 			continue;

@@ -39,6 +39,10 @@
  * has met a row, the next inserts into it look for a row first. If anything is unusual, the attempt
  * leaves nothing behind, and the change goes through all the steps.
  *
+ * An update may only refer to a large value that it has left unchanged. The optimistic way keeps
+ * the stored value, because the local row is the one that the origin has updated. All other ways
+ * first read the value in the change log (versions/references.c).
+ *
  * On a node without a replica of the table, a client's row lock does not block apply. So a
  * transaction of that node can have a change in its past that the client has not seen. The node
  * therefore sends the row that the client has read. If that row differs from the local row, apply
@@ -60,13 +64,16 @@
 #include "conflict/unverified.h"
 #include "rows/key_hash.h"
 #include "rows/row.h"
+#include "rows/row_decode.h"
 #include "tables/excluded.h"
 #include "tables/placement_label.h"
 #include "versions/key_index.h"
 #include "versions/own_log.h"
+#include "versions/references.h"
 #include "versions/row_version.h"
 #include "versions/step.h"
 
+static void references_read(RpApplyTransaction *txn, RpOpenRelation *open);
 static bool key_is_plain(RpOpenRelation *open, TupleTableSlot *key);
 static bool change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
 							  TupleTableSlot *key);
@@ -96,6 +103,8 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 			  bool *has_base, TupleTableSlot *base)
 {
 	bool is_plain = key_is_plain(open, key);
+	uint64 conflicts = txn->conflicts;
+	bool lacks_values;
 	int rounds = 0;
 
 	txn->step = op == P2P_OP_DELETE ? rp_step_removing(txn->item) : rp_step_storing(txn->item);
@@ -108,10 +117,10 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 	 */
 	if (txn->is_parallel || txn->supersedes || (txn->early && !is_plain))
 		rp_apply_require_alone(txn);
-	/* the local row may not have the values that the writer has left unchanged */
-	if ((op == P2P_OP_UPDATE || base != NULL) &&
-		memchr(open->unavailable, true, open->map->natts) != NULL)
-		rp_unverified_add(open->map->relid);
+	if (op == P2P_OP_UPDATE && open->references != NULL)
+		references_read(txn, open);
+	lacks_values = (op == P2P_OP_UPDATE || base != NULL) &&
+				   memchr(open->unavailable, true, open->map->natts) != NULL;
 	do
 	{
 		RpSlotVersion version;
@@ -125,6 +134,20 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 		else if (base && rp_displaced_find(open, key, &version, open->image))
 			*has_base = ExecCopySlot(base, open->image) != NULL;
 	} while (!change_once(txn, open, op, key));
+	/* the local row was not the one whose values the writer has omitted */
+	if (lacks_values && (txn->conflicts != conflicts || (base != NULL && !*has_base)))
+		rp_unverified_add(open->map->relid);
+}
+
+/* Complete open->incoming with the values to which the update refers. */
+static void
+references_read(RpApplyTransaction *txn, RpOpenRelation *open)
+{
+	const P2pValue *values =
+		rp_references_resolve(txn->node, txn->slot_version.slot, open->map, open->references);
+
+	open->references = NULL;
+	rp_values_to_slot(open->map, values, open->incoming, open->given, open->unavailable);
 }
 
 /* Return whether a key has neither a key set nor a displaced row. */
@@ -321,13 +344,15 @@ insert_optimistic(RpApplyTransaction *txn, RpOpenRelation *open)
 
 /*
  * Overwrite the row in open->local, which is not locked, with the incoming row. Return false, with
- * nothing written, if a client has locked or changed the local row.
+ * nothing written, if a client has locked or changed the local row, or if it lacks a large value.
  */
 static bool
 update_optimistic(RpApplyTransaction *txn, RpOpenRelation *open)
 {
 	RpUpdated updated;
 
+	if (open->references != NULL && !rp_references_fit(open->map, open->references, open->local))
+		return false;
 	rp_row_build(open, open->local);
 	rp_displaced_touch(open->map->relid); /* the update may free a unique value */
 	updated = rp_row_update(open, false);

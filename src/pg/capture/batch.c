@@ -72,8 +72,9 @@
  *					 node is not active (required_seq does not come from the WAL), and after a
  *					 commit under a replication origin that belongs to no member yet
  *					 (rp_capture_origin_slot).
- *	 rows			 Come from the WAL. Not repeatable if an unchanged value was fetched from a
- *					 TOAST table: it may be gone the next time.
+ *	 rows			 Come from the WAL. So do references to large values. Not repeatable if an
+ *					 unchanged value was read, or looked up by capture (decode_toast.c).
+ *	 hold			 That of the position. It changes only with a position (anchors.c).
  *	 tables, keys,	 Come from the catalogs and our rules, read with the historic snapshot. Not
  *	 columns		 repeatable if the transaction has changed catalogs, if another transaction
  *					 has done so while it ran, or if the caches may still hold entries of an older
@@ -272,6 +273,7 @@ rp_transaction_begin(RpCapture *capture)
 	tx->partial = false;
 	tx->part = 0;
 	tx->changes = 0;
+	tx->nitems = 0;
 	tx->changes_schema = false;
 	tx->begin.seq = capture->seq + 1;
 	tx->begin.stamp = stamp_assign(capture, commit->commit_time);
@@ -512,6 +514,7 @@ batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp, const P2pVec
 	batch.origin = capture->identity.self;
 	batch.span = span;
 	batch.tenure = capture->body.tenure;
+	batch.held = p2p_hold_distance(&capture->hold, span.first_seq);
 	batch.last_stamp = last_stamp;
 	batch.raw_length = (uint32) capture->body.writer.length;
 	memcpy(batch.previous_hash, capture->cursor.hash, P2P_HASH_SIZE);
@@ -533,6 +536,7 @@ batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp, const P2pVec
 	if (!plain || capture->appended)
 		capture->repeatable = false;
 	capture->appended = true;
+	capture->appended_bytes += batch.header_length + stored_length;
 	rp_liveness_report(capture->node, &capture->node->leadership->capture_us);
 	if (capture->oldest_seq == 0)
 		capture->oldest_seq = span.first_seq;
@@ -650,6 +654,7 @@ position_append(RpCapture *capture)
 	position.led_seq = capture->led_seq;
 	position.led_tenure = capture->led_tenure;
 	position.protocol = capture->protocol;
+	position.hold = capture->hold.seq;
 	vector_copy(&position.vector, &capture->vector);
 	rp_log_append_position(capture->writer, &position);
 }

@@ -117,6 +117,7 @@
 #include "utils/memutils.h"
 
 #include "capture/ahead.h"
+#include "capture/anchors.h"
 #include "capture/batch.h"
 #include "capture/capture.h"
 #include "capture/captured.h"
@@ -332,6 +333,7 @@ capture_round(RpCapture *capture)
 	RP_CRASH_POINT("capture_before_round");
 	rp_capture_members_refresh(capture);
 	protocol_follow(capture);
+	rp_anchors_upkeep(capture);
 	rp_capture_forget_released(capture);
 	captured_below_prepare(capture);
 	if (capture_read_ahead(capture))

@@ -33,6 +33,7 @@
 #include "wal/batch_note.h"
 #include "wal/commit_group_note.h"
 #include "p2p_body.h"
+#include "p2p_hold.h"
 #include "p2p_pace.h"
 
 /*
@@ -89,6 +90,7 @@ typedef struct RpOpenTransaction
 	size_t start;        /* offset of its BEGIN in the body */
 	size_t items;        /* offset of the first item after the BEGIN */
 	int64 changes;       /* number of its changes so far, for statistics */
+	uint32 nitems;       /* the same, but a TRUNCATE counts once, as in versions/step.h */
 	bool changes_schema; /* it has a schema change, or may have one */
 } RpOpenTransaction;
 
@@ -138,6 +140,7 @@ typedef struct RpCapture
 	uint64 led_tenure;
 	P2pStamp floor; /* new stamps must be greater; see "Stamps" in capture.c */
 	uint8 protocol; /* protocol version in which batches are written */
+	P2pHold hold;
 
 	XLogRecPtr done_lsn; /* end of the last processed WAL record */
 	/*
@@ -169,14 +172,15 @@ typedef struct RpCapture
 	void *packed;   /* buffer of the compressor */
 	size_t packed_size;
 
-	RpLogWriter *writer; /* writer of this node's own change log */
-	P2pCursor cursor;    /* where the change log ends, with all appended batches */
-	bool appended;       /* there are appended batches that are not published */
-	uint32 unsynced;     /* number of batches that are published, but not durable */
-	int64 unsynced_us;   /* monotonic time at which the oldest non-durable batch was published */
-	uint64 start_seq;    /* last seq in the change log when this worker started */
-	bool started;        /* every batch that an earlier worker may have published is in the log */
-	bool active;         /* the node was active when the members were last read */
+	RpLogWriter *writer;   /* writer of this node's own change log */
+	P2pCursor cursor;      /* where the change log ends, with all appended batches */
+	bool appended;         /* there are appended batches that are not published */
+	uint64 appended_bytes; /* of all batches of this worker */
+	uint32 unsynced;       /* number of batches that are published, but not durable */
+	int64 unsynced_us;     /* monotonic time at which the oldest non-durable batch was published */
+	uint64 start_seq;      /* last seq in the change log when this worker started */
+	bool started;          /* every batch that an earlier worker may have published is in the log */
+	bool active;           /* the node was active when the members were last read */
 	/*
 	 * Decoding the WAL again would give the same bytes for every batch since the last flush of the
 	 * log. Only then may a batch be published before it is durable. See batch.c.

@@ -45,8 +45,8 @@
  * the old values of the counters. Receivers need the difference between the old and the new value.
  *
  * An UPDATE that leaves a TOAST value unchanged has only a pointer to it. The value is taken from
- * the old row if the WAL contains it there. Otherwise it is read from a note or the TOAST table
- * (decode_toast.c). If that fails, it is sent as "unchanged".
+ * the old row if the WAL contains it there. Otherwise decode_toast.c decides whether the value is
+ * sent, referred to or omitted.
  *
  * Two kinds of changes are not replicated, but counted in RpNodeStats.skipped_changes. One is an
  * update or delete whose old row is needed, but is not in the WAL, or too large to be read there
@@ -71,6 +71,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "capture/anchors.h"
 #include "capture/batch.h"
 #include "capture/captured.h"
 #include "capture/decode.h"
@@ -113,7 +114,7 @@ typedef struct Row
 {
 	Datum *values;
 	bool *nulls;
-	bool *missing;          /* TOAST values that could not be read; NULL: there are none */
+	bool is_resolved;       /* RpDecodeColumn.unchanged is about this row */
 	bool only_old;          /* an old row: only key and counters are sent */
 	AttrNumber only_column; /* only the key and this column are sent; 0: all */
 	bool is_loaded;         /* it is part of a reload */
@@ -123,6 +124,8 @@ typedef struct Row
 static RpCapture *attached = NULL;
 /* While a transaction is spooled: the (sub)transaction of the current change. */
 static TransactionId subtransaction;
+/* The top transaction of the current change. */
+static TransactionId top_transaction;
 
 extern PGDLLEXPORT void _PG_output_plugin_init(OutputPluginCallbacks *callbacks);
 
@@ -168,6 +171,7 @@ static bool is_about_value(const ErrorData *error);
 static void skip_report(const RpDecodeRelation *entry, const char *detail);
 static void relation_describe(RpCapture *capture, RpDecodeRelation *entry);
 static void resolve_toast(RpCapture *capture, RpDecodeRelation *entry, bool has_old);
+static void anchors_make(RpCapture *capture, const RpDecodeRelation *entry);
 static bool key_differs(RpDecodeRelation *entry);
 static void put_row(RpCapture *capture, RpDecodeRelation *entry, const Row *row);
 static void put_value(RpCapture *capture, RpDecodeColumn *column, Datum datum);
@@ -290,7 +294,7 @@ plugin_change(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, Relation relat
 	RpDecodeRelation *entry;
 	MemoryContext old = MemoryContextSwitchTo(capture->change_memory);
 
-	(void) txn;
+	top_transaction = txn->xid;
 	entry = rp_decode_relation(relation);
 	/* a row of this table can change what is replicated of other tables */
 	if (entry->is_rule)
@@ -376,7 +380,7 @@ plugin_message(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, XLogRecPtr ls
 			   bool transactional, const char *prefix, Size size, const char *message)
 {
 	Assert(size == sizeof(RpNotedValue));
-	rp_decode_toast_expect((const RpNotedValue *) message);
+	rp_decode_toast_expect((const RpNotedValue *) message, txn->xid);
 }
 
 /* End the transaction, if it has replicated changes. */
@@ -472,7 +476,10 @@ change_end(RpCapture *capture, int64 rows)
 	if (capture->spool != NULL)
 		rp_spool_change_end(capture, rows);
 	else
+	{
 		capture->tx.changes += rows;
+		capture->tx.nitems++;
+	}
 }
 
 /*
@@ -495,7 +502,7 @@ plugin_filter_by_origin(LogicalDecodingContext *ctx, RepOriginId origin)
 static void
 put_insert(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderBufferChange *change)
 {
-	Row row = {entry->new_values, entry->new_nulls, entry->new_missing, false};
+	Row row = {entry->new_values, entry->new_nulls, true, false};
 
 	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.newtuple), desc, entry->new_values,
 					  entry->new_nulls);
@@ -509,8 +516,8 @@ put_insert(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 static void
 put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderBufferChange *change)
 {
-	Row new_row = {entry->new_values, entry->new_nulls, entry->new_missing, false};
-	Row old_row = {entry->old_values, entry->old_nulls, NULL, entry->has_key && !entry->is_shell};
+	Row new_row = {entry->new_values, entry->new_nulls, true, false};
+	Row old_row = {entry->old_values, entry->old_nulls, false, entry->has_key && !entry->is_shell};
 	HeapTuple old_tuple = RP_CHANGE_TUPLE(change->data.tp.oldtuple);
 	bool send_old;
 
@@ -533,7 +540,7 @@ put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 static void
 put_delete(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderBufferChange *change)
 {
-	Row row = {entry->old_values, entry->old_nulls, NULL, entry->has_key && !entry->is_shell};
+	Row row = {entry->old_values, entry->old_nulls, false, entry->has_key && !entry->is_shell};
 
 	if (change->data.tp.oldtuple == NULL)
 	{
@@ -590,7 +597,7 @@ put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change)
 	deconstruct_array(array, BYTEAOID, -1, false, TYPALIGN_INT, &tuples, NULL, &n);
 	for (int i = 0; i < n && entry->replicated; i++)
 	{
-		Row row = {entry->new_values,      entry->new_nulls, NULL, false, column,
+		Row row = {entry->new_values,      entry->new_nulls, false, false, column,
 				   column == RP_WHOLE_ROWS};
 		HeapTupleData tuple = {.t_data = rp_composite_copy(tuples[i])}; /* aligned */
 
@@ -633,6 +640,8 @@ item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old
 		if (writer->length > P2P_BATCH_MAX_BODY - TRANSACTION_OVERHEAD)
 			rp_body_reserve(capture, TRANSACTION_OVERHEAD);
 		change_end(capture, 1);
+		if (new_row != NULL && new_row->is_resolved)
+			anchors_make(capture, entry);
 	}
 	PG_CATCH();
 	{
@@ -699,41 +708,39 @@ relation_describe(RpCapture *capture, RpDecodeRelation *entry)
 }
 
 /*
- * Replace pointers to TOAST values that are not in the WAL by the values, or mark them as missing.
- * The old row contains the value if the table has REPLICA IDENTITY FULL, or if the column belongs
- * to the key. If the TOAST table is locked, retry for some milliseconds. For a spool do not retry:
- * the transaction that is being spooled is still running, and may hold the lock itself.
+ * Decide how to send the TOAST values of which the WAL has only pointers. The old row contains the
+ * value if the table has REPLICA IDENTITY FULL, or if the column belongs to the key.
  */
 static void
 resolve_toast(RpCapture *capture, RpDecodeRelation *entry, bool has_old)
 {
-	bool may_wait = capture->spool == NULL;
-
 	for (uint32 i = 0; i < entry->description.ncolumns; i++)
 	{
 		RpDecodeColumn *column = &entry->columns[i];
 		int attno = column->attno;
-		struct varlena *value;
 
-		entry->new_missing[attno] = false;
-		if (column->length != -1 || entry->new_nulls[attno])
+		column->unchanged.way = RP_UNCHANGED_SENT;
+		if (column->length != -1 || entry->new_nulls[attno] ||
+			!VARATT_IS_EXTERNAL_ONDISK(DatumGetPointer(entry->new_values[attno])))
 			continue;
-		value = (struct varlena *) DatumGetPointer(entry->new_values[attno]);
-		if (!VARATT_IS_EXTERNAL_ONDISK(value))
-			continue;
-
 		if (has_old && (entry->full || column->key) && !entry->old_nulls[attno] &&
 			!VARATT_IS_EXTERNAL_ONDISK(DatumGetPointer(entry->old_values[attno])))
-		{
 			entry->new_values[attno] = entry->old_values[attno];
-			continue;
-		}
-		capture->repeatable = false; /* the value may be gone the next time */
-		value = rp_decode_toast_fetch(value, attno + 1, may_wait);
-		if (value != NULL)
-			entry->new_values[attno] = PointerGetDatum(value);
 		else
-			entry->new_missing[attno] = true;
+			rp_decode_toast_resolve(capture, column, &entry->new_values[attno], top_transaction);
+	}
+}
+
+/* Offer the unchanged values that the last change has sent to later changes. */
+static void
+anchors_make(RpCapture *capture, const RpDecodeRelation *entry)
+{
+	for (uint32 i = 0; i < entry->description.ncolumns; i++)
+	{
+		const RpUnchanged *sent = &entry->columns[i].unchanged;
+
+		if (unlikely(sent->way == RP_UNCHANGED_ANCHOR))
+			rp_anchor_make(capture, &sent->key, i, sent->anchor.size);
 	}
 }
 
@@ -746,7 +753,7 @@ key_differs(RpDecodeRelation *entry)
 		RpDecodeColumn *column = &entry->columns[i];
 		int attno = column->attno;
 
-		if (!column->key || entry->new_missing[attno])
+		if (!column->key || column->unchanged.way >= RP_UNCHANGED_REFERENCE)
 			continue;
 		if (entry->old_nulls[attno] != entry->new_nulls[attno])
 			return true;
@@ -765,6 +772,7 @@ put_row(RpCapture *capture, RpDecodeRelation *entry, const Row *row)
 	for (uint32 i = 0; i < entry->description.ncolumns; i++)
 	{
 		RpDecodeColumn *column = &entry->columns[i];
+		uint8 reference[P2P_REFERENCE_MAX_SIZE];
 		P2pValue value = {0};
 
 		if (!column->key &&
@@ -773,19 +781,21 @@ put_row(RpCapture *capture, RpDecodeRelation *entry, const Row *row)
 			value.kind = P2P_VALUE_ABSENT;
 		else if (row->nulls[column->attno])
 			value.kind = P2P_VALUE_NULL;
-		else if (row->missing != NULL && row->missing[column->attno])
+		else if (row->is_resolved && column->unchanged.way == RP_UNCHANGED_OMITTED)
 			value.kind = P2P_VALUE_UNCHANGED;
+		else if (row->is_resolved && column->unchanged.way == RP_UNCHANGED_REFERENCE)
+			value = p2p_reference_value(&column->unchanged.anchor, reference);
 		else
 		{
 			put_value(capture, column, row->values[column->attno]);
 			continue;
 		}
-		rp_body_reserve(capture, VALUE_OVERHEAD);
+		rp_body_reserve(capture, VALUE_OVERHEAD + value.length);
 		p2p_body_put_value(&capture->out->writer, &value);
 	}
 }
 
-/* Write one value that is neither NULL nor missing. */
+/* Write one value that is sent, and is not NULL. */
 static void
 put_value(RpCapture *capture, RpDecodeColumn *column, Datum datum)
 {

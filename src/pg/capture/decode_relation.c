@@ -377,7 +377,6 @@ columns_build(RpDecodeRelation *entry, Relation relation, Bitmapset *key)
 	entry->old_values = palloc0(desc->natts * sizeof(Datum));
 	entry->new_nulls = palloc0(desc->natts * sizeof(bool));
 	entry->old_nulls = palloc0(desc->natts * sizeof(bool));
-	entry->new_missing = palloc0(desc->natts * sizeof(bool));
 	description->columns = palloc0(desc->natts * sizeof(P2pColumn));
 	strlcpy(description->schema, get_namespace_name(RelationGetNamespace(relation)), P2P_NAME_SIZE);
 	strlcpy(description->name, RelationGetRelationName(relation), P2P_NAME_SIZE);
@@ -415,6 +414,7 @@ column_build(RpDecodeColumn *column, Form_pg_attribute att, MemoryContext memory
 	Oid function;
 	bool varlena;
 
+	column->type = att->atttypid;
 	column->byval = att->attbyval;
 	column->length = att->attlen;
 	if (rp_type_is_portable(base))

@@ -10,6 +10,7 @@
 #include "fmgr.h"
 #include "utils/relcache.h"
 
+#include "node/subjects/anchors.h"
 #include "p2p_body.h"
 
 /* How the values of a column are encoded. */
@@ -23,16 +24,32 @@ typedef enum RpColumnForm
 	RP_FORM_TEXT,  /* the result of the output function, if the binary form is not portable */
 } RpColumnForm;
 
+/* How the current change sends a TOAST value that it has left unchanged. */
+typedef struct RpUnchanged
+{
+	enum
+	{
+		RP_UNCHANGED_SENT,   /* like any other value; also if the value is not such a one */
+		RP_UNCHANGED_ANCHOR, /* the same, and later changes may refer to it */
+		RP_UNCHANGED_REFERENCE,
+		RP_UNCHANGED_OMITTED
+	} way;
+	RpAnchorKey key;
+	P2pReference anchor; /* of a new anchor, only the size */
+} RpUnchanged;
+
 /* What capture needs to encode the values of one replicated column. */
 typedef struct RpDecodeColumn
 {
 	int attno;    /* index in the tuple descriptor, from 0 */
 	bool key;     /* the column is part of the table's key */
 	bool counter; /* merged as a counter, so updates and deletes also send the old value */
+	Oid type;
 	bool byval;
 	int16 length; /* attlen */
 	RpColumnForm form;
 	FmgrInfo function; /* send function; output function for RP_FORM_TEXT */
+	RpUnchanged unchanged;
 } RpDecodeColumn;
 
 /*
@@ -68,7 +85,6 @@ typedef struct RpDecodeRelation
 	/* Work arrays for the new and the old row of one change. Each has natts entries. */
 	Datum *new_values;
 	bool *new_nulls;
-	bool *new_missing; /* true for a TOAST value that could not be read */
 	Datum *old_values;
 	bool *old_nulls;
 	MemoryContext memory; /* contains everything that the entry points to */

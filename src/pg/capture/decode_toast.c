@@ -1,10 +1,10 @@
 /*
  * decode_toast.c
- *	  Reads a TOAST value by its pointer while decoding.
+ *	  Decides how an unchanged TOAST value is sent, and reads it by its pointer if necessary.
  *
  * If an update leaves a TOAST value unchanged, its WAL record contains only the pointer to it. A
- * client writes the value into a note before that record (guard/unchanged_values.c). Decoding keeps
- * only the position of the note, so large values do not fill its memory.
+ * client writes a note before that record (guard/unchanged_values.c). If the note has the value,
+ * decoding keeps only its position, so large values do not fill its memory.
  *
  * A subscription writes no notes. Then capture reads the chunks in the TOAST table.
  *
@@ -36,7 +36,6 @@
 #include "access/toast_internals.h"
 #include "catalog/pg_index.h"
 #include "miscadmin.h"
-#include "replication/slot.h"
 #include "storage/bufmgr.h"
 #include "storage/latch.h"
 #include "storage/lmgr.h"
@@ -45,6 +44,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "capture/anchors.h"
 #include "capture/decode_toast.h"
 #include "server/compat_tables.h"
 #include "support/wait.h"
@@ -59,13 +59,15 @@ static Relation toast_index_open(Relation toast, bool may_wait);
 static bool chunks_read(Relation toast, Relation index, Oid value_id, char *into, size_t length);
 static bool chunk_copy(HeapTuple tuple, TupleDesc desc, size_t expected, char *into, size_t length);
 
-/* The last note for each column. */
+/* The last note for each column, and its transaction. */
 static RpNotedValue noted[MaxHeapAttributeNumber];
+static TransactionId noted_by[MaxHeapAttributeNumber];
 
 void
-rp_decode_toast_expect(const RpNotedValue *value)
+rp_decode_toast_expect(const RpNotedValue *value, TransactionId xid)
 {
-	noted[value->id.column - 1] = *value;
+	noted[value->toast.id.column - 1] = *value;
+	noted_by[value->toast.id.column - 1] = xid;
 }
 
 static struct varlena *
@@ -118,24 +120,67 @@ table_read(struct varatt_external external, bool may_wait)
 	return value;
 }
 
-struct varlena *
-rp_decode_toast_fetch(struct varlena *pointer, AttrNumber column, bool may_wait)
+/* Return the note that transaction xid has written for a value, or NULL. */
+static const RpNotedValue *
+note_of(const RpAnchorKey *key, int attno, TransactionId xid)
 {
-	const RpNotedValue *last = &noted[column - 1];
-	struct varatt_external external;
-	struct varlena *value;
+	const RpToastId *id = &noted[attno].toast.id;
 
-	Assert(VARATT_IS_EXTERNAL_ONDISK(pointer));
-	VARATT_EXTERNAL_GET_POINTER(external, pointer);
-	/* the WAL of an earlier transaction's note may be removed */
-	if (last->id.toast_table == external.va_toastrelid && last->id.value == external.va_valueid &&
-		last->lsn >= MyReplicationSlot->data.restart_lsn)
-		value = note_read(last->lsn);
-	else
-		value = table_read(external, may_wait);
-	if (value != NULL && VARATT_IS_COMPRESSED(value))
-		value = detoast_attr(value);
-	return value;
+	return noted_by[attno] == xid && id->toast_table == key->toast_table && id->value == key->value
+			   ? &noted[attno]
+			   : NULL;
+}
+
+/* The hold waits for each transaction that has a reference. So this fails only for another epoch.
+ */
+static bool
+is_held(const RpCapture *capture, const RpReferenceNote *note)
+{
+	return p2p_origin_equal(&note->origin, &capture->identity.self) && capture->hold.seq != 0 &&
+		   note->anchor.seq >= capture->hold.seq && note->anchor.seq <= capture->seq;
+}
+
+/*
+ * A spool cannot wait for a lock: its transaction is still running, and may hold the lock itself.
+ * It gets references only from notes, which the hold waits for. It makes no anchors, because its
+ * changes have no numbers yet.
+ */
+void
+rp_decode_toast_resolve(RpCapture *capture, RpDecodeColumn *column, Datum *value, TransactionId xid)
+{
+	RpUnchanged *sent = &column->unchanged;
+	bool is_spooled = capture->spool != NULL;
+	struct varatt_external external;
+	const RpNotedValue *note;
+	struct varlena *stored;
+	bool can_refer;
+
+	VARATT_EXTERNAL_GET_POINTER(external, DatumGetPointer(*value));
+	sent->key = (RpAnchorKey) {external.va_toastrelid, external.va_valueid, column->type};
+	note = note_of(&sent->key, column->attno, xid);
+	if (note != NULL && XLogRecPtrIsInvalid(note->lsn) &&
+		(note->toast.anchor.seq == 0 || is_held(capture, &note->toast)))
+	{
+		sent->anchor = note->toast.anchor;
+		sent->way = sent->anchor.seq == 0 ? RP_UNCHANGED_OMITTED : RP_UNCHANGED_REFERENCE;
+		return;
+	}
+	capture->repeatable = false; /* the value, or its entry in the cache, may be gone next time */
+	can_refer = !is_spooled && rp_anchors_are_possible(capture, column->type);
+	/* clients that are faster than capture all write the value */
+	if (can_refer && rp_anchor_find(capture->node, &sent->key, capture->seq, &sent->anchor, NULL))
+	{
+		sent->way = RP_UNCHANGED_REFERENCE;
+		return;
+	}
+	stored = note != NULL && !XLogRecPtrIsInvalid(note->lsn) ? note_read(note->lsn)
+															 : table_read(external, !is_spooled);
+	sent->anchor.size = (uint32) external.va_rawsize;
+	sent->way = stored == NULL ? RP_UNCHANGED_OMITTED
+				: can_refer    ? RP_UNCHANGED_ANCHOR
+							   : RP_UNCHANGED_SENT;
+	if (stored != NULL)
+		*value = PointerGetDatum(VARATT_IS_COMPRESSED(stored) ? detoast_attr(stored) : stored);
 }
 
 /* Take AccessShareLock if it is free; if may_wait, retry for some milliseconds. */

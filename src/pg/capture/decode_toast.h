@@ -7,27 +7,26 @@
 
 #include "postgres.h"
 
-#include "access/attnum.h"
-
+#include "capture/capture.h"
+#include "capture/decode_relation.h"
 #include "wal/wal_note.h"
 
-/* Where the WAL has a value. feed.c gives this to decoding as a message. */
+/* What a note says of a value. feed.c gives this to decoding as a message. */
 typedef struct RpNotedValue
 {
-	RpToastId id;
-	XLogRecPtr lsn; /* the start of the note */
+	RpReferenceNote toast;
+	XLogRecPtr lsn; /* the start of a note that has the value; invalid for a REFERENCE note */
 } RpNotedValue;
 
-/* Remember a note for the update that follows it. */
-void rp_decode_toast_expect(const RpNotedValue *value);
+/* Remember a note for the update that follows it. xid is that of the top transaction. */
+void rp_decode_toast_expect(const RpNotedValue *value, TransactionId xid);
 
 /*
- * Read a TOAST value by its on-disk pointer, even if no visible row refers to the value any more.
- * The result is decompressed, and is allocated in CurrentMemoryContext.
- *
- * Returns NULL if the value has no note, and its chunks are gone or locked. If `may_wait` is true,
- * a lock that is not free is retried for a few milliseconds.
+ * Decide how to send a value that an update of transaction xid has left unchanged. *value is its
+ * on-disk pointer. If the value must be sent, it replaces the pointer: decompressed, and in
+ * CurrentMemoryContext. Sets column->unchanged.
  */
-struct varlena *rp_decode_toast_fetch(struct varlena *pointer, AttrNumber column, bool may_wait);
+void rp_decode_toast_resolve(RpCapture *capture, RpDecodeColumn *column, Datum *value,
+							 TransactionId xid);
 
 #endif /* RP_CAPTURE_DECODE_TOAST_H */

@@ -154,8 +154,12 @@ invalidations_shorten(ReorderBufferTXN *txn)
 static void
 value_note_feed(LogicalDecodingContext *decoding, const RpWalNote *note)
 {
-	RpNotedValue value = {note->toast, decoding->reader->ReadRecPtr};
+	RpNotedValue value = {.toast.id = note->toast.id};
 
+	if (note->kind == RP_WAL_NOTE_VALUE)
+		value.lsn = decoding->reader->ReadRecPtr;
+	else
+		value.toast = note->toast;
 	rp_reorder_message_queue(decoding, &value, sizeof(value));
 }
 
@@ -177,7 +181,8 @@ other_feed(RpCapture *capture)
 	if (XLogRecGetRmid(reader) == RM_LOGICALMSG_ID)
 		rp_reorder_message_hide(decoding);
 	LogicalDecodingProcessRecord(decoding, reader);
-	if (rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_VALUE &&
+	if (rp_wal_note_parse(reader, &note) &&
+		(note.kind == RP_WAL_NOTE_VALUE || note.kind == RP_WAL_NOTE_REFERENCE) &&
 		!rp_record_is_obsolete(capture))
 		value_note_feed(decoding, &note);
 	if (is_xact_record(reader, XLOG_XACT_INVALIDATIONS))

@@ -52,6 +52,7 @@
 #include "utils/varlena.h"
 #include "utils/wait_event.h"
 
+#include "capture/anchors.h"
 #include "capture/capture.h"
 #include "capture/captured.h"
 #include "capture/decode.h"
@@ -374,6 +375,7 @@ position_restore(RpCapture *capture, const RpLogEnd *end)
 		node_stamps_raise(capture->node, position->stamp, position->floor);
 	}
 	rp_protocol_raise(capture->node, capture->protocol);
+	rp_anchors_start(capture, end->has_position ? end->position.hold : 0);
 	capture->start_seq = capture->seq;
 	capture->schema_seq = capture->seq;
 	capture->captured[RP_SELF] = capture->seq;

@@ -29,6 +29,7 @@
 #include "versions/log_lookup.h"
 #include "versions/log_pass.h"
 #include "versions/own_log.h"
+#include "versions/references.h"
 #include "versions/step.h"
 
 static void changed_tables_build(void);
@@ -261,6 +262,7 @@ counters_of(const RpTableHandlers *handlers)
 /* What rp_keyset_image() searches for, and where the result goes. */
 typedef struct ImageSearch
 {
+	int member; /* the slot of the writer */
 	Oid relid;
 	RpKeyHash key;
 	TupleTableSlot *base;
@@ -275,8 +277,8 @@ rp_keyset_image(RpRelationMap *map, RpKeyHash key, const P2pKeyVersion *version,
 				TupleTableSlot *base, TupleTableSlot *slot)
 {
 	RpNode *node = rp_node_current();
-	ImageSearch search = {map->relid, key, base, slot, CurrentMemoryContext, false};
 	int member = ((RpKeyPayload *) version->payload)->slot;
+	ImageSearch search = {member, map->relid, key, base, slot, CurrentMemoryContext, false};
 	RpSlotVersion writer = {(uint16) member, version->version.dot.seq, version->version.stamp};
 
 	Assert(version->op != P2P_OP_DELETE);
@@ -306,6 +308,7 @@ image_visit(RpPassTable *table, const P2pValue *values, void *arg)
 		return;
 	given = palloc_array(bool, Max(map->natts, 1));
 	unavailable = palloc_array(bool, Max(map->natts, 1));
+	values = rp_references_resolve(rp_node_current(), search->member, map, values);
 
 	old = MemoryContextSwitchTo(search->context);
 	rp_values_to_slot(map, values, search->slot, given, unavailable);

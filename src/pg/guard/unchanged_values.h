@@ -1,6 +1,6 @@
 /*
  * unchanged_values.h
- *	  Lets an update write the TOAST values that it leaves unchanged to the WAL.
+ *	  Lets an update tell capture about the TOAST values that it leaves unchanged.
  */
 #ifndef RP_GUARD_UNCHANGED_VALUES_H
 #define RP_GUARD_UNCHANGED_VALUES_H

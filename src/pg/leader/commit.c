@@ -36,6 +36,7 @@
 #include "membership/write_refusal.h"
 #include "node/lifecycle/launcher.h"
 #include "node/progress/sync_state.h"
+#include "node/subjects/anchors.h"
 #include "node/workers/worker.h"
 #include "schema/send/outgoing.h"
 #include "server/interrupts.h"
@@ -143,6 +144,18 @@ majority_confirm(RpNode *leader)
 	ConditionVariableCancelSleep();
 }
 
+/* ERROR if other nodes may have written the rows whose large values this transaction has omitted.
+ */
+static void
+omissions_check(RpElection election)
+{
+	if (rp_xact_omitted_in != 0 &&
+		(election.state == P2P_ELECTION_FREE || election.tenure != rp_xact_omitted_in))
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("cannot commit, because the leader was switched off during the transaction"),
+				errhint("Run the transaction again."));
+}
+
 static void
 commit_begin(bool prepares)
 {
@@ -165,8 +178,11 @@ commit_begin(bool prepares)
 		majority_confirm(rp_client_node());
 	/* without WAL, it has written only temporary and unlogged tables */
 	if (!TransactionIdIsValid(GetTopTransactionIdIfAny()) || (XactLastRecEnd == 0 && !prepares) ||
-		(node = rp_client_node()) == NULL ||
-		(election = committing_begin()).state == P2P_ELECTION_FREE)
+		(node = rp_client_node()) == NULL)
+		return;
+	election = committing_begin();
+	omissions_check(election);
+	if (election.state == P2P_ELECTION_FREE)
 		return;
 	if (prepares)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),

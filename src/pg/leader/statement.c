@@ -34,6 +34,7 @@
 #include "leader/sessions.h"
 #include "leader/statement.h"
 #include "node/progress/status_wait.h"
+#include "node/subjects/anchors.h"
 #include "node/subjects/fast_path.h"
 #include "node/subjects/fences.h"
 #include "node/workers/worker.h"
@@ -305,6 +306,7 @@ void
 rp_leader_xact_forget(void)
 {
 	rp_xact_tenure = RP_NOT_BEGUN;
+	rp_xact_omitted_in = 0;
 	was_free = was_hidden = false;
 	if (spared_tenure != 0)
 		caller_release();

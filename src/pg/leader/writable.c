@@ -23,6 +23,7 @@
 #include "leader/statement.h"
 #include "leader/writable.h"
 #include "membership/setup.h"
+#include "node/subjects/anchors.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "schema/send/publish.h"
@@ -41,6 +42,7 @@
 PG_FUNCTION_INFO_V1(rp_set_writable);
 
 static bool is_unchecked = false; /* the transaction may have added a foreign key or a label */
+static bool may_narrow = false;   /* after it, a table may no longer be writable anywhere */
 
 static bool
 may_set_writable(void)
@@ -68,6 +70,8 @@ label_check(const ObjectAddress *object, const char *label)
 				errhint("Call replp2p.set_writable() for a table."));
 	if (rp_client_node() != NULL && !superuser() && !may_set_writable())
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, "set_writable");
+	if (label != NULL)
+		rp_writable_label_prepare(object->objectId);
 }
 
 void
@@ -108,6 +112,23 @@ rp_writable_tables_report(void)
 		ereport(NOTICE, errmsg("these placed tables stay writable on each node: %s", placed));
 }
 
+static bool
+statement_may_narrow(const Node *statement)
+{
+	const ListCell *cell;
+
+	if (IsA(statement, SecLabelStmt))
+		return ((const SecLabelStmt *) statement)->label == NULL;
+	foreach(cell, IsA(statement, AlterTableStmt) ? ((const AlterTableStmt *) statement)->cmds : NIL)
+	{
+		AlterTableType type = lfirst_node(AlterTableCmd, cell)->subtype;
+
+		if (type == AT_DetachPartition || type == AT_DetachPartitionFinalize)
+			return true;
+	}
+	return false;
+}
+
 void
 rp_writable_utility(RpUtilityCall *call)
 {
@@ -116,6 +137,7 @@ rp_writable_utility(RpUtilityCall *call)
 	/* a new table counts only if it is a partition */
 	if (!IsA(statement, CreateStmt) || ((const CreateStmt *) statement)->partbound != NULL)
 		is_unchecked = true;
+	may_narrow |= statement_may_narrow(statement);
 	rp_utility_continue(call);
 }
 
@@ -124,7 +146,9 @@ rp_writable_xact_event(XactEvent event)
 {
 	RpNode *node = is_unchecked ? rp_client_node() : NULL;
 
-	is_unchecked = false;
+	if (may_narrow && event == XACT_EVENT_PRE_COMMIT && rp_node_current() != NULL)
+		rp_omission_suspend(rp_node_current());
+	is_unchecked = may_narrow = false;
 	if (node != NULL && event == XACT_EVENT_PRE_COMMIT &&
 		rp_election(node).state != P2P_ELECTION_FREE)
 		foreign_keys_check();

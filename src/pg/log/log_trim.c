@@ -8,6 +8,9 @@
  * must stay because the next batch contains its hash. A quiet origin sends an empty transaction, so
  * that this batch has no rows (health/filler.c).
  *
+ * The segments from the origin's hold on stay, too: a transaction that is not stable may refer to a
+ * value in them (core/p2p_hold.h).
+ *
  * No member needs the trimmed segments. But they tell a node that is restored from a backup which
  * rows have changed since the backup, so that it need not compare its tables
  * (transfer/changed_keys.c). So trimming moves segments into the folder "kept" of their log. All
@@ -95,9 +98,9 @@ segment_trim(const char *folder, const RpLogSegment *segment)
 	pfree(kept);
 }
 
-/* Return whether an open segment contains a batch. */
+/* Return whether an open segment contains a batch. If so, set *held to that of the first one. */
 static bool
-window_has_batch(RpLogWindow *window)
+window_has_batch(RpLogWindow *window, uint64 *held)
 {
 	RpLogRecord record;
 	uint64 offset = 0;
@@ -106,15 +109,24 @@ window_has_batch(RpLogWindow *window)
 	{
 		CHECK_FOR_INTERRUPTS();
 		if (record.type == P2P_LOG_BATCH)
+		{
+			static P2pBatch batch;
+			size_t length;
+			const uint8 *header = rp_window_read(window, offset + P2P_LOGREC_HEADER_SIZE,
+												 P2P_BATCH_MAX_HEADER, &length);
+
+			*held = p2p_batch_parse_header(header, length, &batch) == P2P_OK ? batch.held
+																			 : PG_UINT64_MAX;
 			return true;
+		}
 		offset += record.size;
 	}
 	return false;
 }
 
-/* Return whether a segment contains a batch. Usually the first or second record tells. */
+/* The same for any segment. Usually the first or second record tells. */
 static bool
-segment_has_batch(const char *folder, const RpLogSegment *segment)
+segment_has_batch(const char *folder, const RpLogSegment *segment, uint64 *held)
 {
 	char path[MAXPGPATH];
 	RpLogWindow window;
@@ -124,7 +136,7 @@ segment_has_batch(const char *folder, const RpLogSegment *segment)
 	rp_window_init(&window, CurrentMemoryContext);
 	PG_TRY();
 	{
-		found = rp_window_open(&window, path) && window_has_batch(&window);
+		found = rp_window_open(&window, path) && window_has_batch(&window, held);
 	}
 	PG_FINALLY();
 	{
@@ -136,29 +148,49 @@ segment_has_batch(const char *folder, const RpLogSegment *segment)
 	return found;
 }
 
+/* Return the index of the first segment that must stay. */
+static int
+first_needed(const char *folder, const RpLogSegment *segments, int count, uint64 stable_seq)
+{
+	int first = count - 1;
+	uint64 held = 0;
+	uint64 needed_seq;
+
+	while (first > 0 && (segments[first].seq > stable_seq ||
+						 !segment_has_batch(folder, &segments[first], &held)))
+		first--;
+	if (first <= 0 || held == 0)
+		return Max(first, 0);
+	needed_seq = segments[first].seq + 1 - Min(held, segments[first].seq);
+	while (first > 0 && rp_log_segment_first_seq(&segments[first]) > needed_seq)
+		first--;
+	return first;
+}
+
 uint64
 rp_log_trim(Oid dboid, const P2pOrigin *origin, uint64 stable_seq)
 {
 	char *folder;
 	int count;
 	RpLogSegment *segments;
-	int first = 0;
+	int first;
+	uint64 held;
 	uint64 first_seq = 0;
 
 	if (rp_logs_may_be_shared(dboid))
 		return 0;
 	folder = rp_log_folder(dboid, origin);
 	segments = rp_log_list(folder, &count);
-	while (first + 1 < count && segments[first + 1].seq <= stable_seq &&
-		   (first + 2 < count || segment_has_batch(folder, &segments[first + 1])))
-		segment_trim(folder, &segments[first++]);
+	first = first_needed(folder, segments, count, stable_seq);
+	for (int i = 0; i < first; i++)
+		segment_trim(folder, &segments[i]);
 	if (first > 0)
 	{
 		fsync_fname(folder, true);
 		RP_CRASH_POINT("log_after_trim");
 	}
 
-	if (first + 1 < count || (count > 0 && segment_has_batch(folder, &segments[first])))
+	if (first + 1 < count || (count > 0 && segment_has_batch(folder, &segments[first], &held)))
 		first_seq = rp_log_segment_first_seq(&segments[first]);
 
 	pfree(segments);

@@ -203,6 +203,7 @@ typedef struct RpNode
 	struct RpPlacementState *placement;       /* placement/state.h */
 	struct RpLastId *last_id;                 /* sequences/next_id.h */
 	struct RpRefusals *refusals;              /* exchange/refusals.h */
+	struct RpAnchors *anchors;                /* anchors.h */
 
 	/*
 	 * The fields above stay valid when the entry passes to another node, so a process may use them

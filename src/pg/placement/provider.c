@@ -23,6 +23,7 @@
 #include "schema/run/run.h"
 #include "schema/send/publish.h"
 #include "tables/excluded.h"
+#include "tables/writable_label.h"
 
 /* The table whose list this process is writing. */
 static Oid publishing = InvalidOid;
@@ -53,6 +54,8 @@ label_check(const ObjectAddress *object, const char *label)
 				errhint("To restore a dump into a node, be a superuser, or use the option "
 						"--no-security-labels."));
 	publishing = InvalidOid;
+	if (label != NULL)
+		rp_writable_label_prepare(object->objectId);
 	rp_shells_changed(object->objectId);
 }
 

@@ -54,7 +54,9 @@ typedef struct RpOpenRelation
 	/* virtual slot with the change's old key, and any other old values that were sent */
 	TupleTableSlot *old;
 	const P2pValue *old_values; /* the change's old row as it was sent; NULL if there is none */
-	TupleTableSlot *store;      /* virtual slot with the row to write */
+	/* the change's new row as it was sent, while incoming lacks the values of its references */
+	const P2pValue *references;
+	TupleTableSlot *store; /* virtual slot with the row to write */
 	/* virtual slot for a row that is not in the table, such as a displaced row */
 	TupleTableSlot *image;
 	TupleTableSlot *base; /* virtual scratch slot for conflict/tracked.c */

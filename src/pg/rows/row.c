@@ -31,6 +31,7 @@
 #include "miscadmin.h"
 #include "storage/lmgr.h"
 #include "storage/procarray.h"
+#include "utils/datum.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -185,6 +186,20 @@ rp_row_find_optimistic(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot
 }
 
 /*
+ * Return whether `store` points to a TOAST value that equals the incoming one. Keeping the pointer
+ * saves its WAL, and a dead copy in the TOAST table.
+ */
+static bool
+is_stored_already(const RpOpenRelation *open, int a)
+{
+	Datum stored = open->store->tts_values[a];
+
+	return TupleDescAttr(open->map->desc, a)->attlen == -1 && !open->store->tts_isnull[a] &&
+		   VARATT_IS_EXTERNAL_ONDISK(DatumGetPointer(stored)) && !open->incoming->tts_isnull[a] &&
+		   datum_image_eq(stored, open->incoming->tts_values[a], false, -1);
+}
+
+/*
  * Build in `store` the row to write: the incoming values, and for other columns those of base (the
  * local row), or defaults if base is NULL.
  *
@@ -231,7 +246,7 @@ rp_row_build(RpOpenRelation *open, TupleTableSlot *base)
 	for (int a = 0; a < map->natts; a++)
 	{
 		/* the origin's table lacks the column, or its unchanged value was not sent */
-		if (!open->given[a] || open->unavailable[a])
+		if (!open->given[a] || open->unavailable[a] || (base && is_stored_already(open, a)))
 			continue;
 		store->tts_values[a] = open->incoming->tts_values[a];
 		store->tts_isnull[a] = open->incoming->tts_isnull[a];

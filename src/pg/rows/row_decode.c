@@ -62,7 +62,7 @@ rp_values_to_slot(RpRelationMap *map, const P2pValue *values, TupleTableSlot *sl
 			continue;
 		if (given)
 			given[column->attno] = true;
-		if (column->conversion != NULL && value->kind != P2P_VALUE_UNCHANGED)
+		if (column->conversion != NULL && !p2p_value_is_unchanged(value))
 		{
 			slot->tts_values[column->attno] = rp_conversion_run(column->conversion, value, values,
 																&slot->tts_isnull[column->attno]);
@@ -74,6 +74,7 @@ rp_values_to_slot(RpRelationMap *map, const P2pValue *values, TupleTableSlot *sl
 			case P2P_VALUE_ABSENT:
 				break;
 			case P2P_VALUE_UNCHANGED:
+			case P2P_VALUE_REFERENCE:
 				if (unavailable)
 					unavailable[column->attno] = true;
 				break;
@@ -111,8 +112,7 @@ rp_values_are_plain(const RpRelationMap *map, const P2pValue *values)
 		const RpColumnMap *column = &map->columns[i];
 		const P2pValue *value = &values[i];
 
-		if (column->attno < 0 || value->kind == P2P_VALUE_ABSENT ||
-			value->kind == P2P_VALUE_UNCHANGED ||
+		if (column->attno < 0 || value->kind == P2P_VALUE_ABSENT || p2p_value_is_unchanged(value) ||
 			(value->kind == P2P_VALUE_NULL && column->conversion == NULL))
 			continue;
 		if (column->conversion != NULL || value->kind != P2P_VALUE_BINARY ||

@@ -8,10 +8,13 @@
 
 #include "catalog/partition.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
 #include "commands/seclabel.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 
+#include "node/progress/leadership.h"
 #include "tables/placement_label.h"
 #include "tables/writable_label.h"
 
@@ -29,4 +32,16 @@ rp_is_writable_anywhere(Oid table)
 	check_stack_depth();
 	return has_label(table, RP_WRITABLE_PROVIDER) || has_label(table, RP_LABEL_PROVIDER) ||
 		   (ancestors != NIL && rp_is_writable_anywhere(linitial_oid(ancestors)));
+}
+
+void
+rp_writable_label_prepare(Oid table)
+{
+	RpNode *node = rp_shared != NULL ? rp_node_current() : NULL;
+
+	if (node == NULL || !p2p_election_leads(rp_election(node).state) ||
+		rp_is_writable_anywhere(table))
+		return;
+	LockRelationOid(table, ShareLock);
+	(void) find_all_inheritors(table, ShareLock, NULL);
 }

@@ -11,5 +11,10 @@
 
 /* Return whether a table is writable anywhere. */
 bool rp_is_writable_anywhere(Oid table);
+/*
+ * Call this before a table gets a label that makes it writable anywhere. On a leader, it waits for
+ * the table's writers: they may have omitted large values (guard/unchanged_values.c).
+ */
+void rp_writable_label_prepare(Oid table);
 
 #endif /* RP_TABLES_WRITABLE_LABEL_H */

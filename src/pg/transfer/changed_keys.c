@@ -129,7 +129,7 @@ values_visit(const ChangedKeys *changed, const RpPassItem *item, const P2pValue 
 		return true;
 	for (uint32 i = 0; i < map->remote.ncolumns; i++)
 	{
-		if (values[i].kind == P2P_VALUE_ABSENT || values[i].kind == P2P_VALUE_UNCHANGED)
+		if (values[i].kind == P2P_VALUE_ABSENT || p2p_value_is_unchanged(&values[i]))
 			return false;
 	}
 	row = rp_pass_row(item, values);

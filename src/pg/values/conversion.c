@@ -659,7 +659,7 @@ parameters_make(const RpConversion *conversion, const Step *step, const Nullable
 
 		if (input == NULL ||
 			(input->source >= 0 &&
-			 (sent == NULL || sent->kind == P2P_VALUE_ABSENT || sent->kind == P2P_VALUE_UNCHANGED)))
+			 (sent == NULL || sent->kind == P2P_VALUE_ABSENT || p2p_value_is_unchanged(sent))))
 			step_refuse(conversion, step, "it lacks another value that USING reads");
 		*++parameter = (ParamExternData) {.ptype = input->to};
 		parameter->value = rp_conversion_run(input, sent, row, &parameter->isnull);

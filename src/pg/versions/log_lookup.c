@@ -11,7 +11,7 @@
  *
  * A row in the file is its array of P2pValue, followed by the bytes of these values.
  *
- * Called by conflict/key_set_build.c.
+ * Called by conflict/key_set_build.c and references.c.
  */
 #include "postgres.h"
 
@@ -62,6 +62,7 @@ typedef struct Lookup
 	Copy *copy;
 	RpRowVisit visit;
 	void *arg;
+	bool as_sent; /* then the stamp of the version is 0, so the transaction has a copy of its own */
 } Lookup;
 
 static HTAB *copies = NULL;
@@ -130,7 +131,7 @@ place_add(Copy *copy, const RpPassItem *item, int length)
 static size_t
 bytes_of(const P2pValue *value)
 {
-	return value->kind == P2P_VALUE_BINARY || value->kind == P2P_VALUE_TEXT ? value->length : 0;
+	return p2p_kind_has_data(value->kind) ? value->length : 0;
 }
 
 /* Log pass callback: append a row to the copy. */
@@ -162,6 +163,14 @@ row_write(const RpPassItem *item, void *arg)
 	return true;
 }
 
+static bool
+transaction_visit(Lookup *lookup, RpPassVisit visit)
+{
+	return (lookup->as_sent ? rp_log_pass_one_as_sent
+							: rp_log_pass_one)(lookup->node, lookup->version->slot,
+											   lookup->version->seq, visit, lookup);
+}
+
 /* Callback of rp_attempt_if(): make the copy for a lookup. */
 static void
 copy_fill(void *arg)
@@ -177,8 +186,7 @@ copy_fill(void *arg)
 	copy->places = MemoryContextAllocExtended(copy->memory, 2 * lookup->number * sizeof(Place),
 											  MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 	copy->file = OpenTemporaryFile(true);
-	if (rp_log_pass_one(lookup->node, lookup->version->slot, lookup->version->seq, row_write,
-						lookup))
+	if (transaction_visit(lookup, row_write))
 		copy->nplaces = 2 * lookup->number;
 }
 
@@ -234,8 +242,9 @@ copy_visit(const Lookup *lookup)
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p copied row", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory);
 
-	lookup->visit(rp_pass_table(place->table, lookup->version, copy->deps), row_read(copy, place),
-				  lookup->arg);
+	lookup->visit(lookup->as_sent ? rp_pass_table_as_sent(place->table)
+								  : rp_pass_table(place->table, lookup->version, copy->deps),
+				  row_read(copy, place), lookup->arg);
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(memory);
 }
@@ -251,18 +260,32 @@ log_visit(const RpPassItem *item, void *arg)
 	return item->number < lookup->number;
 }
 
-void
-rp_log_lookup(RpNode *node, const RpSlotVersion *version, uint32 step, RpRowVisit visit, void *arg)
+static void
+lookup_run(Lookup *lookup)
 {
-	Lookup lookup = {node, version, rp_step_change(step), NULL, visit, arg};
 	RpOwner before;
 
 	rp_owner_leave(&before);
-	if (lookup.number <= NEAR_CHANGES || !copy_prepare(&lookup))
-		(void) rp_log_pass_one(node, version->slot, version->seq, log_visit, &lookup);
-	else if (lookup.copy->places[lookup.number].table != NULL)
-		copy_visit(&lookup);
+	if (lookup->number <= NEAR_CHANGES || !copy_prepare(lookup))
+		(void) transaction_visit(lookup, log_visit);
+	else if (lookup->copy->places[lookup->number].table != NULL)
+		copy_visit(lookup);
 	rp_owner_end(&before);
+}
+
+void
+rp_log_lookup(RpNode *node, const RpSlotVersion *version, uint32 step, RpRowVisit visit, void *arg)
+{
+	lookup_run(&(Lookup) {node, version, rp_step_change(step), NULL, visit, arg, false});
+}
+
+void
+rp_log_lookup_as_sent(RpNode *node, int slot, uint64 seq, uint32 number, RpRowVisit visit,
+					  void *arg)
+{
+	RpSlotVersion version = {(uint16) slot, seq, 0};
+
+	lookup_run(&(Lookup) {node, &version, number, NULL, visit, arg, true});
 }
 
 void

@@ -19,6 +19,10 @@ typedef void (*RpRowVisit)(RpPassTable *table, const P2pValue *values, void *arg
 void rp_log_lookup(RpNode *node, const RpSlotVersion *version, uint32 step, RpRowVisit visit,
 				   void *arg);
 
+/* The same for the change with this number, by rp_log_pass_one_as_sent(). */
+void rp_log_lookup_as_sent(RpNode *node, int slot, uint64 seq, uint32 number, RpRowVisit visit,
+						   void *arg);
+
 /* Free the memory and the files that have not helped a lookup for a while. */
 void rp_log_lookup_upkeep(void);
 

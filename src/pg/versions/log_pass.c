@@ -62,16 +62,17 @@ struct RpLogPass
 	int slot;
 	RpPassVisit visit;
 	void *arg;
-	bool positioned;  /* the log reader has a position */
-	bool enough;      /* the visitor has ended the pass */
-	uint64 seq;       /* read completely up to this */
-	uint64 until_seq; /* visit nothing after this, even in the same batch */
-	uint64 only_seq;  /* visit this transaction only; 0 = all */
-	bool whole;       /* end where transactions are missing */
-	bool wants_void;  /* visit only the void transactions */
-	bool as_sent;     /* its tables are not translated */
-	bool is_void;     /* the present batch */
-	RpPassItem item;  /* version and number continue from item to item */
+	bool positioned;   /* the log reader has a position */
+	bool enough;       /* the visitor has ended the pass */
+	uint64 seq;        /* read completely up to this */
+	uint64 until_seq;  /* visit nothing after this, even in the same batch */
+	uint64 only_seq;   /* visit this transaction only; 0 = all */
+	bool whole;        /* end where transactions are missing */
+	bool wants_void;   /* visit only the void transactions */
+	bool ignores_fate; /* no change counts as void */
+	bool as_sent;      /* its tables are not translated */
+	bool is_void;      /* the present batch */
+	RpPassItem item;   /* version and number continue from item to item */
 	RpLogReader *log;
 	uint64 opened; /* as of the last check: see RpLogExtent */
 	uint64 durable_seq;
@@ -110,7 +111,6 @@ List *rp_pass_unread = NIL;
 static RpLogPass *pass_create(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit,
 							  void *arg);
 static bool pass_seek_oldest(RpLogPass *pass);
-static RpPassTable *table_copy(const P2pRelation *relation);
 static void pass_look(RpLogPass *pass);
 static P2pStatus pass_batches(RpLogPass *pass, uint64 limit_seq);
 static void pass_body(RpLogPass *pass, const P2pBlock *body);
@@ -262,8 +262,8 @@ pass_seek_near(RpLogPass *pass, uint64 seq)
 }
 
 /* Visit one transaction of a member's log. */
-bool
-rp_log_pass_one(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void *arg)
+static bool
+transaction_visit(RpNode *node, int slot, uint64 seq, bool as_sent, RpPassVisit visit, void *arg)
 {
 	MemoryContext context =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p log pass", ALLOCSET_DEFAULT_SIZES);
@@ -282,6 +282,7 @@ rp_log_pass_one(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void *arg
 
 	pass->until_seq = seq;
 	pass->only_seq = seq;
+	pass->as_sent = pass->ignores_fate = as_sent;
 	pass->positioned = readable >= seq && pass_seek_near(pass, seq);
 	there = pass->positioned;
 	if (there)
@@ -289,6 +290,18 @@ rp_log_pass_one(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void *arg
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(context);
 	return there;
+}
+
+bool
+rp_log_pass_one(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void *arg)
+{
+	return transaction_visit(node, slot, seq, false, visit, arg);
+}
+
+bool
+rp_log_pass_one_as_sent(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void *arg)
+{
+	return transaction_visit(node, slot, seq, true, visit, arg);
 }
 
 /* Begin a pass after after_seq, or at the oldest transaction if that has been trimmed. */
@@ -433,7 +446,8 @@ pass_batches(RpLogPass *pass, uint64 limit_seq)
 			status = rp_log_unpack(pass->log, &pass->batch, &body);
 		if (status != P2P_OK)
 			return status;
-		batch_judge(pass);
+		if (!pass->ignores_fate)
+			batch_judge(pass);
 		MemoryContextSwitchTo(pass->body_context);
 		pass_body(pass, &body);
 		MemoryContextSwitchTo(old);
@@ -465,7 +479,7 @@ pass_body(RpLogPass *pass, const P2pBlock *body)
 		if (pass->raw.tag == P2P_TAG_RELATION)
 			pass->tables[pass->raw.relation.relno] =
 				pass->as_sent
-					? table_copy(&pass->raw.relation)
+					? rp_pass_table_as_sent(&pass->raw.relation)
 					: rp_pass_table(&pass->raw.relation, &pass->item.version, &pass->reader.deps);
 		else if (pass->raw.tag == P2P_TAG_BEGIN)
 			pass_transaction(pass, &pass->raw.begin);
@@ -480,8 +494,8 @@ pass_body(RpLogPass *pass, const P2pBlock *body)
 }
 
 /* Keep a copy of a table description, since the reader's columns live only until the next item. */
-static RpPassTable *
-table_copy(const P2pRelation *relation)
+RpPassTable *
+rp_pass_table_as_sent(const P2pRelation *relation)
 {
 	RpPassTable *table = palloc0_object(RpPassTable);
 
@@ -494,7 +508,7 @@ table_copy(const P2pRelation *relation)
 RpPassTable *
 rp_pass_table(const P2pRelation *relation, const RpSlotVersion *version, const P2pVector *deps)
 {
-	RpPassTable *table = table_copy(relation);
+	RpPassTable *table = rp_pass_table_as_sent(relation);
 
 	table->translation = rp_pass_translate(&table->described, version, deps);
 	return table;
@@ -746,7 +760,7 @@ values_wanted(RpPassTable *table, const P2pValue *values, const P2pValue *instea
 			(attno < 0 || !bms_is_member(attno, also)))
 			continue;
 		wanted[i] = values[i];
-		if (values[i].kind == P2P_VALUE_UNCHANGED && instead)
+		if (p2p_value_is_unchanged(&values[i]) && instead)
 			wanted[i] = instead[i];
 	}
 	return wanted;

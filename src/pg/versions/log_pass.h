@@ -87,6 +87,8 @@ bool rp_own_voids_visit(RpNode *node, RpPassVisit visit, void *arg);
  * the log does not contain the transaction, or no longer does.
  */
 bool rp_log_pass_one(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void *arg);
+/* The same, but do not translate the tables, and visit void changes, too. */
+bool rp_log_pass_one_as_sent(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void *arg);
 
 /*
  * Open a reader for the log of the member in slot, positioned after after_seq. Unlike with
@@ -121,6 +123,8 @@ extern RpPassTranslate rp_pass_translate;
 /* Return the table that a transaction means by a description, in CurrentMemoryContext. */
 RpPassTable *rp_pass_table(const P2pRelation *relation, const RpSlotVersion *version,
 						   const P2pVector *deps);
+/* The same without a translation. */
+RpPassTable *rp_pass_table_as_sent(const P2pRelation *relation);
 /* Return that description again. */
 const P2pRelation *rp_pass_described(const RpPassTable *table);
 /*

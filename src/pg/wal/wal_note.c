@@ -14,7 +14,7 @@
  *			 log. If the commit is durable, the batch is, too, and can be put back into the log
  *			 (gossip/pull_refill.c).
  *	  TENURE Written by a client of the leader before its commit. Its batch names the tenure.
- *	  VALUE	 Written by a client before an update (guard/unchanged_values.c).
+ *	  VALUE	 Written by a client before an update (guard/unchanged_values.c). So is REFERENCE.
  *	  GROUP	 Written by apply before it commits a commit group (commit_group_note.c).
  *
  * The record is an XLOG_NOOP. Recovery ignores it, and output plugins do not see it. It contains
@@ -23,7 +23,8 @@
  *	  4 bytes	 oid of the database
  *	  1 byte	 kind (RpWalNoteKind, ONLY APPEND)
  *	  n bytes	 FLOOR, TENURE: the number, 8 bytes. BATCH: the batch as it is in the log.
- *				 VALUE: RpToastId and the value. GROUP: see commit_group_note.c
+ *				 VALUE: RpToastId and the value. REFERENCE: RpReferenceNote.
+ *				 GROUP: see commit_group_note.c
  *
  * in the machine's byte order, because only this server reads it. The record of a barrier
  * (barrier.c) is an XLOG_NOOP of one byte. Clients cannot forge such records.
@@ -98,6 +99,13 @@ rp_wal_note_value(const RpToastId *id, const struct varlena *value)
 }
 
 void
+rp_wal_note_reference(const RpReferenceNote *reference)
+{
+	Assert(TransactionIdIsValid(GetCurrentTransactionIdIfAny()));
+	note_insert(RP_WAL_NOTE_REFERENCE, reference, sizeof(*reference), NULL, 0);
+}
+
+void
 rp_wal_note_commit_group(const void *bytes, uint32 length)
 {
 	note_insert(RP_WAL_NOTE_COMMIT_GROUP, NULL, 0, bytes, length);
@@ -162,11 +170,16 @@ rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note)
 			note->length = length;
 			return true;
 		case RP_WAL_NOTE_VALUE:
-			if (length <= sizeof(note->toast))
+			if (length <= sizeof(RpToastId))
+				return false;
+			memcpy(&note->toast.id, data, sizeof(RpToastId));
+			note->bytes = data + sizeof(RpToastId);
+			note->length = length - sizeof(RpToastId);
+			return true;
+		case RP_WAL_NOTE_REFERENCE:
+			if (length != sizeof(note->toast))
 				return false;
 			memcpy(&note->toast, data, sizeof(note->toast));
-			note->bytes = data + sizeof(note->toast);
-			note->length = length - sizeof(note->toast);
 			return true;
 	}
 	return false; /* written by a later release */

@@ -10,6 +10,7 @@
 #include "access/xlogreader.h"
 
 #include "p2p_batch.h"
+#include "p2p_body.h"
 #include "node/shmem.h"
 
 /* The kinds of notes in the WAL. ONLY APPEND: the numbers are stored in the WAL. */
@@ -25,6 +26,8 @@ typedef enum RpWalNoteKind
 	RP_WAL_NOTE_VALUE = 4,
 	/* Apply is about to commit several transactions at once (commit_group_note.c). */
 	RP_WAL_NOTE_COMMIT_GROUP = 5,
+	/* Like VALUE, but other nodes need no further copy of the value. */
+	RP_WAL_NOTE_REFERENCE = 6,
 } RpWalNoteKind;
 
 /* Identifies a TOAST value. It is stored in the WAL. */
@@ -35,13 +38,21 @@ typedef struct RpToastId
 	int32 column; /* the attribute number in the row that points to it */
 } RpToastId;
 
+/* It is stored in the WAL. */
+typedef struct RpReferenceNote
+{
+	RpToastId id;
+	P2pOrigin origin;    /* whose change log has the anchor */
+	P2pReference anchor; /* seq 0: the value is omitted */
+} RpReferenceNote;
+
 /* A note that rp_wal_note_parse() has read from the WAL. */
 typedef struct RpWalNote
 {
 	RpWalNoteKind kind;
-	P2pStamp floor;  /* FLOOR only: the new floor */
-	uint64 tenure;   /* TENURE only */
-	RpToastId toast; /* VALUE only */
+	P2pStamp floor;        /* FLOOR only: the new floor */
+	uint64 tenure;         /* TENURE only */
+	RpReferenceNote toast; /* REFERENCE; of a VALUE only the id */
 	/*
 	 * BATCH: as stored in a log. VALUE: a varlena, not aligned. GROUP: see commit_group_note.c. The
 	 * WAL reader owns the bytes.
@@ -89,5 +100,7 @@ void rp_wal_note_commit_group(const void *bytes, uint32 length);
 void rp_wal_note_tenure(uint64 tenure);
 /* Insert a note with a value, which may be compressed. The transaction gets an xid. */
 void rp_wal_note_value(const RpToastId *id, const struct varlena *value);
+/* Insert a REFERENCE note. The transaction has an xid. */
+void rp_wal_note_reference(const RpReferenceNote *reference);
 
 #endif /* RP_WALNOTE_H */

@@ -2,6 +2,7 @@
 # and writes them with a receipt.
 #
 # In each snapshot the balances have the same sum. At the end, each balance agrees with the receipts.
+# An account also has a large value, which changes now and then, and must agree with its seal.
 package Torture::Workload::Transfers;
 
 use strict;
@@ -22,7 +23,9 @@ sub schema
 {
 	return <<"SQL";
 CREATE TABLE receipt (id text, payer int, payee int, amount int, padding text);
-CREATE TABLE wallet (id int PRIMARY KEY, balance int NOT NULL CHECK (balance >= 0), changed_by text);
+CREATE TABLE wallet (id int PRIMARY KEY, balance int NOT NULL CHECK (balance >= 0), changed_by text,
+	seal text DEFAULT md5(''), contract text DEFAULT repeat(md5(''), 100));
+ALTER TABLE wallet ALTER contract SET STORAGE EXTERNAL;
 INSERT INTO wallet SELECT i, $BEGINNING FROM generate_series(1, $ACCOUNTS) i;
 SQL
 }
@@ -32,6 +35,7 @@ sub change
 	my ($self, $client, $id) = @_;
 	my ($from, $to) = shuffle 1 .. $ACCOUNTS;
 	my $padding = rand() < 0.01 ? 10_000 : 1;
+	my $contract = rand() < 0.1 ? ", seal = md5('$id'), contract = repeat(md5('$id'), 100)" : '';
 
 	$client->write($id, 'READ COMMITTED', sub {
 		my ($session) = @_;
@@ -47,7 +51,7 @@ sub change
 
 		$client->saw('a leader', map { $_->[2] } @rows);
 		$session->query(<<"SQL");
-UPDATE wallet SET balance = $balance{$from} - $amount, changed_by = '$id' WHERE id = $from;
+UPDATE wallet SET balance = $balance{$from} - $amount, changed_by = '$id'$contract WHERE id = $from;
 INSERT INTO receipt SELECT '$id', $from, $to, $amount, string_agg(md5(i::text), '') FROM generate_series(1, $padding) i;
 UPDATE wallet SET balance = $balance{$to} + $amount, changed_by = '$id' WHERE id = $to
 SQL
@@ -57,11 +61,12 @@ SQL
 sub look
 {
 	my ($self, $client) = @_;
-	my $rows = $client->read($client->{home}, 'SELECT balance, changed_by FROM wallet') or return;
+	my $rows = $client->read($client->{home}, 'SELECT balance, changed_by, contract = repeat(seal, 100) FROM wallet') or return;
 	my $sum = sum0 map { $_->[0] } @$rows;
 
 	$client->saw($client->{home}, map { $_->[1] } @$rows);
 	$client->violation('torn: ' . @$rows . " balances add up to $sum") if $sum != $ACCOUNTS * $BEGINNING;
+	$client->violation('torn: a contract does not agree with its seal') if grep { ($_->[2] // '') ne 't' } @$rows;
 }
 
 sub check_node
