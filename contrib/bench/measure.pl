@@ -14,6 +14,7 @@ use List::Util qw(max min);
 
 use lib dirname(__FILE__), dirname(__FILE__) . '/../torture';
 
+use Bench::Bytes;
 use Bench::Cluster;
 use Bench::Differences;
 use Bench::Flow;
@@ -38,7 +39,7 @@ my @MEASURES = (
 	[ drain => 1, \&Bench::Measures::drains ],
 	[ latency => 1, \&Bench::Measures::latency ],
 	[ memory => 0, \&Bench::Measures::memory ]);
-my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
+my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, @Bench::Bytes::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
 	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'further_node', 'placement', 'schema', 'schema_far', 'flow',
 	'large', 'real_schema');
 
@@ -406,6 +407,12 @@ sub round_run
 	{
 		my $load = $Bench::KeepUp::LOAD{$name};
 		turn($_, 1, $round, sub { group_for_load($_[0], $load) }, [ $name => sub { Bench::KeepUp::measure(@_[ 0, 2 ], $load) } ])
+			foreach grep { $_->ways } @order;
+	}
+	foreach my $name (grep { $wanted{$_} } @Bench::Bytes::NAMES)
+	{
+		my $load = $Bench::Bytes::LOAD{$name};
+		turn($_, 1, $round, sub { group_for_load($_[0], $load) }, [ $name => sub { Bench::Bytes::measure(@_[ 0, 2 ], $load) } ])
 			foreach grep { $_->ways } @order;
 	}
 	foreach my $system ($wanted{real_schema} ? grep { $_->can('merges_columns') } @order : ())

@@ -94,6 +94,7 @@ fuzz_message(const uint8_t *bytes, size_t length)
 		case P2P_MSG_PULL:
 			ROUND_TRIP(P2pPull, p2p_get_pull, p2p_put_pull, P2P_PULL_MAX_SIZE);
 			break;
+		case P2P_MSG_PACKED: /* LZ4 decodes it, and the dictionary reads the result */
 		case P2P_MSG_PULL_REPLY:
 			fuzz_pull_reply(bytes, length);
 			break;

@@ -3,8 +3,11 @@
  *	  Decoders of what peers send, before and inside of a session, and of what
  *	  users paste (invites, tokens).
  */
+#include <stdlib.h>
 #include <string.h>
 
+#include "p2p_body.h"
+#include "p2p_dictionary.h"
 #include "p2p_message.h"
 #include "p2p_session.h"
 #include "p2p_token.h"
@@ -189,6 +192,25 @@ fuzz_pull(const uint8_t *bytes, size_t length)
 					 again.wants[i].from_start == pull.wants[i].from_start);
 }
 
+/* The dictionary stays, so that its areas become full. */
+static void
+dictionary_try(const uint8_t *batches, size_t length)
+{
+	static P2pDictionary dictionary;
+	static void *memory = NULL;
+	uint8_t *message = malloc(length + 1);
+
+	if (memory == NULL)
+		memory = malloc(p2p_body_reader_memory());
+	FUZZ_REQUIRE(memory != NULL && message != NULL);
+	message[0] = P2P_MSG_PULL_REPLY;
+	if (length > 0)
+		memcpy(message + 1, batches, length);
+	p2p_dictionary_learn(&dictionary, message, length + 1, memory);
+	FUZZ_REQUIRE(p2p_dictionary_length(&dictionary) <= sizeof(dictionary.bytes));
+	free(message);
+}
+
 void
 fuzz_pull_reply(const uint8_t *bytes, size_t length)
 {
@@ -203,6 +225,7 @@ fuzz_pull_reply(const uint8_t *bytes, size_t length)
 		FUZZ_REQUIRE(batch.length == 0 ||
 					 (batch.bytes >= bytes && batch.bytes + batch.length <= bytes + length));
 	}
+	dictionary_try(bytes, length);
 }
 
 void

@@ -11,6 +11,7 @@
  *	  PULL_REPLY   batches, verbatim
  *	  PUSH         the client's incarnation, and batches as in PULL_REPLY. The reply is a PULL for
  *				   the next ones. A server requests it with wants_push in GOSSIP_REPLY
+ *	  PACKED       a short PULL_REPLY or PUSH, compressed (p2p_dictionary.h)
  *	  ACKS         another reply to PULL: what the server has stored and applied of the client's own
  *				   transactions. A client requests it with the awaits_ fields of GOSSIP
  *	  JOIN_CHECK / JOIN  a joiner's name, dsn and invite secret; reply JOIN_REPLY
@@ -64,7 +65,8 @@ typedef enum P2pMessageKind
 	P2P_MSG_ACKS = 16,
 	P2P_MSG_FETCH = 17,
 	P2P_MSG_VOTE = 18,
-	P2P_MSG_PUSH = 19
+	P2P_MSG_PUSH = 19,
+	P2P_MSG_PACKED = 20
 } P2pMessageKind;
 
 /* The stage of its membership that a node reports in its state. ONLY APPEND. */

@@ -37,6 +37,8 @@
 
 /* From this version on, an update may refer to a large value, or omit it (p2p_hold.h). */
 #define P2P_PROTOCOL_REFERENCES 2
+/* From this one on, small batches are compressed in sessions (p2p_dictionary.h) and in the WAL. */
+#define P2P_PROTOCOL_PACKING 2
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

@@ -158,6 +158,9 @@ answer_plain(const uint8_t *plain, size_t length)
 			snprintf(line, sizeof(line), "%d", count);
 			answer("batches", line);
 			return;
+		case P2P_MSG_PACKED:
+			answer("batches", "1 or more");
+			return;
 		case P2P_MSG_JOIN_REPLY:
 			if (p2p_get_join_reply(&r, &joined) != P2P_OK)
 				break;

@@ -2,11 +2,41 @@
 use strict;
 use warnings;
 
+use Digest::MD5;
+use List::Util qw(min);
 use Replp2p;
 use Replp2p::Cases;
 use Test::More;
 
 cases([qw(a b)],
+	'A link does not send the description of a table again, but it sends the values of a row' => sub {
+		my ($g) = @_;
+		my $columns = join ', ', map { "c_@{[ Digest::MD5::md5_hex($_) ]} int" } 1 .. 40;
+		my $id = 0;
+
+		# Return the fewest bytes that a has sent for one of some inserts. Gossip can add to some.
+		my sub bytes_of
+		{
+			my ($table, $value, $times) = @_;
+			my $sent = sub { $g->sql('a', 'SELECT bytes_sent FROM replp2p.stat_server') };
+
+			return min map {
+				my $before = $sent->();
+				$g->sql('a', "INSERT INTO $table VALUES (@{[ ++$id ]}, $value)");
+				$g->eventually('b', "SELECT count(*) = 1 FROM $table WHERE id = $id") or die;
+				$sent->() - $before;
+			} 1 .. $times;
+		}
+
+		$g->ddl(join '', map { "CREATE TABLE t$_ (id int PRIMARY KEY, v bytea, @{[ $columns =~ s/c_/c${_}_/gr ]});" } 0 .. 14);
+		ok($g->wait_until(sub { bytes_of('t0', 'NULL', 1) < 500 }), 'a description of 1,700 bytes is sent once');
+		$g->sql('a', join '', map { "INSERT INTO t$_ VALUES (0);" } 1 .. 14);
+		$g->sync;
+		$g->same('t14', 'more descriptions than the dictionary holds');
+		cmp_ok(bytes_of('t1', q{(SELECT string_agg(sha512(int4send(i)), '') FROM generate_series(1, 20) i)}, 5), '>', 1280,
+			'the size of a message does not show that an earlier one had the same value');
+	},
+
 	# So a peer need not ask for each of several changes that come one by one. The next PULL continues after
 	# the last reply.
 	'One PULL request gets many replies, until the link is cut or the backend that answers exits' => sub {

@@ -109,6 +109,7 @@ our @SECTIONS = (
 		'foreground lag at end', 'client cpu' ],
 	[ 'Join', 'join', 'join, rate', 'join cpu', 'join, 10 MB/s to each' ],
 	[ 'Bytes', 'wire', 'wire, origin', 'idle wire, origin', 'disk, origin', 'disk, receiver' ],
+	[ 'A transaction at 100 a second', 'two small rows', '100 columns', 'beside 100 kB', 'beside 5 MB', 'beside 100 kB, leader' ],
 	[ 'Memory', 'memory, origin', 'memory, receiver', 'private memory, origin', 'private memory, receiver',
 		'peak memory, bulk, origin', 'peak memory, bulk, receiver' ],
 	[ 'Commits that wait for the receiver', map { my $away = $_; map { "synchronous$away, $_" } qw(local on remote_apply) }

@@ -317,6 +317,7 @@ take_hello(RpNode *node, const uint8 *bytes, size_t length)
 
 	rp_random(seed, sizeof(seed));
 	p2p_writer_init(&w, VARDATA(reply), P2P_WELCOME_MAX_SIZE);
+	rp_packing_begin(&rp_peer_packing, TopMemoryContext);
 	status = p2p_session_accept(&rp_peer_session, &here, &identity.group, identity.public_key,
 								identity.secret_key, seed, bytes, length, &w);
 	p2p_wipe(seed, sizeof(seed));
@@ -358,16 +359,19 @@ take_frame(RpNode *node, const uint8 *bytes, size_t length)
 	size_t plain_length;
 	StringInfoData reply;
 	P2pStatus status = p2p_session_unseal(&rp_peer_session, bytes, length, plain, &plain_length);
+	P2pBlock message = {plain, plain_length};
 
 	if (status == P2P_REFUSED)
 		return refuse_message(node, "there is no session");
 	if (status == P2P_OK && plain_length == 0)
 		status = P2P_TORN;
+	if (status == P2P_OK && !rp_unpack(&rp_peer_packing, &message))
+		status = P2P_CORRUPT;
 	if (status != P2P_OK)
 		return refuse_message(node, p2p_status_text(status));
 
 	initStringInfo(&reply);
-	status = answer(node, plain, plain_length, &reply);
+	status = answer(node, message.bytes, message.length, &reply);
 	if (status != P2P_OK)
 		return refuse_peer(node, p2p_status_text(status));
 	return rp_exchange_seal(node, reply.data, reply.len);

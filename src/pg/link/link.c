@@ -462,6 +462,7 @@ link_send_hello(RpLink *link)
 
 	rp_random(seed, sizeof(seed));
 	p2p_writer_init(&w, hello, sizeof(hello));
+	rp_packing_begin(&link->packing, link->context);
 	p2p_session_connect(&link->session, &here, &t->group, &t->peer, t->me->public_key,
 						t->me->secret_key, seed, &w);
 	p2p_wipe(seed, sizeof(seed));
@@ -491,7 +492,8 @@ rp_link_stream(RpLink *link, const void *request, size_t length, int64 timeout_m
 static void
 link_send_request(RpLink *link, const void *request, size_t length, int64 timeout_ms, bool streams)
 {
-	size_t capacity = p2p_session_frame_size(&link->session, length);
+	P2pBlock packed = rp_pack(&link->packing, &link->session, request, length);
+	size_t capacity = p2p_session_frame_size(&link->session, packed.length);
 	uint8 *frame = palloc(capacity);
 	size_t frame_length;
 
@@ -510,8 +512,8 @@ link_send_request(RpLink *link, const void *request, size_t length, int64 timeou
 	link->state = RP_LINK_BUSY;
 	link->streams = streams;
 	link->replied = false;
-	if (p2p_session_seal(&link->session, request, length, frame, capacity, &frame_length) !=
-			P2P_OK ||
+	if (p2p_session_seal(&link->session, packed.bytes, packed.length, frame, capacity,
+						 &frame_length) != P2P_OK ||
 		!link_send_message(link, frame, frame_length) ||
 		(streams && PQsetSingleRowMode(link->conn) == 0))
 		link->deadline_us = 0; /* the next step reports the failure */
@@ -726,6 +728,7 @@ link_take_frame(RpLink *link, const void *bytes, size_t length)
 {
 	char text[P2P_REFUSAL_MAX_TEXT];
 	size_t plain_length;
+	P2pBlock message;
 	P2pStatus status;
 
 	if (p2p_session_refusal(bytes, length, text))
@@ -740,7 +743,13 @@ link_take_frame(RpLink *link, const void *bytes, size_t length)
 		return link_fail(link, "could not decrypt the reply", p2p_status_text(status));
 	if (plain_length == 0)
 		return link_fail(link, NULL, "the reply is empty");
-	link->reply.len = (int) plain_length;
+	message = (P2pBlock) {(const uint8 *) link->reply.data, plain_length};
+	if (!rp_unpack(&link->packing, &message))
+		return link_fail(link, NULL, "could not decompress the reply");
+	if (message.bytes == (const uint8 *) link->reply.data)
+		link->reply.len = (int) plain_length;
+	else
+		appendBinaryStringInfo(&link->reply, (const char *) message.bytes, (int) message.length);
 	link->unproven = 0;
 	if (link->streams)
 		link->replied = true;

@@ -24,6 +24,7 @@
 #include "node/shmem.h"
 #include "support/backoff.h"
 
+#include "link/packing.h"
 #include "p2p_session.h"
 
 /* The error of a link whose dsn leads to another member, such as the successor of its peer. */
@@ -82,6 +83,7 @@ typedef struct RpLink
 	MemoryContextCallback callback;
 	RpLinkTarget target; /* strings are copies */
 	P2pSession session;
+	RpPacking packing;
 	PGconn *conn;
 	RpResolve *resolve;
 	PostgresPollingStatusType polling;

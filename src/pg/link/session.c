@@ -18,6 +18,7 @@
 #define DATA_ROW 'D' /* message type of the protocol between servers and clients */
 
 P2pSession rp_peer_session;
+RpPacking rp_peer_packing;
 bool rp_call_holds_snapshot;
 
 void
@@ -50,7 +51,8 @@ rp_exchange_snapshot_release(void)
 bytea *
 rp_exchange_seal(RpNode *node, const void *plain, size_t plain_length)
 {
-	size_t capacity = p2p_session_frame_size(&rp_peer_session, plain_length);
+	P2pBlock packed = rp_pack(&rp_peer_packing, &rp_peer_session, plain, plain_length);
+	size_t capacity = p2p_session_frame_size(&rp_peer_session, packed.length);
 	bytea *reply;
 	size_t length;
 
@@ -58,8 +60,8 @@ rp_exchange_seal(RpNode *node, const void *plain, size_t plain_length)
 		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				errmsg("a reply of %zu bytes is too large", capacity));
 	reply = palloc(VARHDRSZ + capacity);
-	if (p2p_session_seal(&rp_peer_session, plain, plain_length, (uint8 *) VARDATA(reply), capacity,
-						 &length) != P2P_OK)
+	if (p2p_session_seal(&rp_peer_session, packed.bytes, packed.length, (uint8 *) VARDATA(reply),
+						 capacity, &length) != P2P_OK)
 		elog(ERROR, "could not seal a reply");
 	SET_VARSIZE(reply, VARHDRSZ + length);
 	pg_atomic_fetch_add_u64(&node->stats->bytes_sent, length);

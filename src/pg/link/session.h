@@ -12,6 +12,7 @@
 #include "p2p_message.h"
 #include "p2p_session.h"
 
+#include "link/packing.h"
 #include "node/shmem.h"
 
 /*
@@ -19,6 +20,7 @@
  * ends the session.
  */
 extern P2pSession rp_peer_session;
+extern RpPacking rp_peer_packing;
 /*
  * True if the current CALL of replp2p.exchange() has a snapshot that rp_exchange_snapshot_release()
  * can release.

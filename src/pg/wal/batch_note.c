@@ -66,6 +66,7 @@
 #include "node/names.h"
 #include "node/progress/progress.h"
 #include "node/status/faults.h"
+#include "node/status/protocol.h"
 #include "node/workers/worker.h"
 #include "server/compat_slots.h"
 #include "wal/barrier.h"
@@ -83,6 +84,7 @@ bool
 rp_batch_note(RpNode *node, int slot, uint64 opened, uint64 last_seq, const P2pBlock *bytes)
 {
 	RpOriginProgress *progress = &node->progress->origins[slot];
+	bool may_pack = rp_protocol_group(node) >= P2P_PROTOCOL_PACKING;
 	bool same;
 
 	Assert(rp_worker_is(RP_WORKER_APPLY));
@@ -93,7 +95,7 @@ rp_batch_note(RpNode *node, int slot, uint64 opened, uint64 last_seq, const P2pB
 		progress->noted_seq = Max(progress->noted_seq, last_seq);
 	rp_progress_write_end(node);
 	if (same)
-		rp_wal_note_batch(bytes->bytes, (uint32) bytes->length);
+		rp_wal_note_batch(bytes->bytes, (uint32) bytes->length, may_pack);
 	LWLockRelease(&node->progress->notes_lock);
 	return same;
 }
@@ -162,9 +164,10 @@ rp_batch_notes_read(RpNode *node, RpBatchNoteTake take, void *arg)
 	while (rp_wal_record_read(reader, CurrentMemoryContext))
 	{
 		RpWalNote note;
+		P2pBlock batch;
 
-		if (rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_BATCH)
-			take(note.bytes, note.length, arg);
+		if (rp_wal_note_parse(reader, &note) && (batch = rp_wal_note_batch_of(&note)).bytes != NULL)
+			take(batch.bytes, (uint32) batch.length, arg);
 		if (++records % RECORDS_PER_CHECK == 0)
 			(void) rp_worker_check(node, RP_WORKER_GOSSIP);
 	}

@@ -12,7 +12,7 @@
  *			 local transaction, or waits for it (capture/capture.c).
  *	  BATCH	 Written before the commit of a transaction whose batch is not yet durable in its
  *			 log. If the commit is durable, the batch is, too, and can be put back into the log
- *			 (gossip/pull_refill.c).
+ *			 (gossip/pull_refill.c). PACKED_BATCH is the same, compressed.
  *	  TENURE Written by a client of the leader before its commit. Its batch names the tenure.
  *	  VALUE	 Written by a client before an update (guard/unchanged_values.c). So is REFERENCE.
  *	  GROUP	 Written by apply before it commits a commit group (commit_group_note.c).
@@ -33,6 +33,8 @@
  */
 #include "postgres.h"
 
+#include <lz4.h>
+
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "access/xloginsert.h"
@@ -45,6 +47,8 @@
 #include "wal/wal_note.h"
 
 #define MAGIC 0x72703201 /* ONLY APPEND */
+/* A shorter batch consists mostly of hashes and its signature. */
+#define PACK_FROM 768
 
 typedef struct NoteHeader
 {
@@ -111,12 +115,36 @@ rp_wal_note_commit_group(const void *bytes, uint32 length)
 	note_insert(RP_WAL_NOTE_COMMIT_GROUP, NULL, 0, bytes, length);
 }
 
-/* Insert a BATCH note. */
+/* Most of a wide row's batch is the description of its table, which LZ4 shrinks to a third. */
 void
-rp_wal_note_batch(const void *batch, uint32 length)
+rp_wal_note_batch(const void *batch, uint32 length, bool may_pack)
 {
+	char packed[RP_WAL_NOTE_MAX_BATCH];
+	int size = may_pack && length >= PACK_FROM
+				   ? LZ4_compress_default(batch, packed, (int) length, (int) length - 1)
+				   : 0;
+
 	Assert(length > 0 && length <= RP_WAL_NOTE_MAX_BATCH);
-	note_insert(RP_WAL_NOTE_BATCH, NULL, 0, batch, length);
+	if (size > 0)
+		note_insert(RP_WAL_NOTE_PACKED_BATCH, NULL, 0, packed, (uint32) size);
+	else
+		note_insert(RP_WAL_NOTE_BATCH, NULL, 0, batch, length);
+}
+
+P2pBlock
+rp_wal_note_batch_of(const RpWalNote *note)
+{
+	static uint8 batch[RP_WAL_NOTE_MAX_BATCH];
+	int length;
+
+	if (note->kind == RP_WAL_NOTE_BATCH)
+		return (P2pBlock) {note->bytes, note->length};
+	if (note->kind != RP_WAL_NOTE_PACKED_BATCH)
+		return (P2pBlock) {NULL, 0};
+	length = LZ4_decompress_safe(note->bytes, (char *) batch, (int) note->length, sizeof(batch));
+	if (length <= 0)
+		elog(ERROR, "could not decompress a batch in the WAL");
+	return (P2pBlock) {batch, (size_t) length};
 }
 
 /* Insert one note. It is marked as unimportant, so that it alone does not cause a checkpoint. */
@@ -165,6 +193,7 @@ rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note)
 			memcpy(&note->tenure, data, sizeof(note->tenure));
 			return true;
 		case RP_WAL_NOTE_BATCH:
+		case RP_WAL_NOTE_PACKED_BATCH:
 		case RP_WAL_NOTE_COMMIT_GROUP:
 			note->bytes = data;
 			note->length = length;

@@ -28,6 +28,8 @@ typedef enum RpWalNoteKind
 	RP_WAL_NOTE_COMMIT_GROUP = 5,
 	/* Like VALUE, but other nodes need no further copy of the value. */
 	RP_WAL_NOTE_REFERENCE = 6,
+	/* Like BATCH, as an LZ4 block. */
+	RP_WAL_NOTE_PACKED_BATCH = 7,
 } RpWalNoteKind;
 
 /* Identifies a TOAST value. It is stored in the WAL. */
@@ -85,9 +87,11 @@ rp_wal_note_takes(const P2pBatch *batch)
 void rp_floor_raise(RpNode *node, P2pStamp stamp);
 /*
  * Insert a note with a whole batch into the WAL. The WAL is not flushed. `length` must not exceed
- * RP_WAL_NOTE_MAX_BATCH.
+ * RP_WAL_NOTE_MAX_BATCH. may_pack: this node cannot return to a release without PACKED_BATCH.
  */
-void rp_wal_note_batch(const void *batch, uint32 length);
+void rp_wal_note_batch(const void *batch, uint32 length, bool may_pack);
+/* Return the batch in a note, which is valid until the next call. bytes is NULL if it has none. */
+P2pBlock rp_wal_note_batch_of(const RpWalNote *note);
 /*
  * Parse the reader's current WAL record into *note. Returns false if the record is not a note
  * of this database.
