@@ -122,6 +122,7 @@ cases([qw(a b)], { schema => $SCHEMA, conf => $CONF },
 		$g->sql('a', 'UPDATE t SET body = noise(50) WHERE id = 1');
 		is_cheap($g, $COUNT);
 		ok(is_cheap($g, $COUNT), 'a new value of the same size is referred to');
+		drain($g, 'b', 'a');
 		resume($g, 'b');
 		$g->sync;
 		$g->same('t');
