@@ -164,14 +164,14 @@ sub group_follow
 	return $group;
 }
 
-# One origin and one receiver, for a load of Bench::KeepUp.
+# One origin and one receiver, for a load of Bench::KeepUp or Bench::Bytes. A leader needs two.
 sub group_for_load
 {
 	my ($system, $load) = @_;
 	my %slow = (buffers_mb => 8, conf => $system->conf . "fsync = off\n",
 		environment => { LD_PRELOAD => library('slow_disk'), SLOW_DISK => 'slow_disk' });
 
-	return group_follow(group_make($system, 1, $load->{slow} ? %slow : ()), $load->{create});
+	return group_follow(group_make($system, $load->{leads} ? 2 : 1, $load->{slow} ? %slow : ()), $load->{create});
 }
 
 # Start the wires between the clusters of a group.

@@ -60,7 +60,8 @@ sub measure
 	my ($origin, $receiver) = @{ $group->{clusters} };
 	my $title = $load->{title};
 
-	$group->{system}->quorum_set($origin, $receiver) if $load->{leads} && $group->{system}->can('mesh') && $group->{system}->can('quorum_set');
+	$group->{system}->quorum_set(@{ $group->{clusters} })
+		if $load->{leads} && $group->{system}->can('mesh') && $group->{system}->can('quorum_set');
 	# The first update of a row, and the first change of a page after a checkpoint, cost more.
 	$origin->sql($load->{warm_up}) if $load->{warm_up};
 	updates_run($group, $load, $TRANSACTIONS / 4);
