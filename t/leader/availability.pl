@@ -32,7 +32,7 @@ cases([],
 	},
 
 	'After its start, a voter is not ready until the leader has reached it, or is lost' => sub {
-		my $g = Replp2p->group([qw(a b c)], conf => $LEADER_CONF, schema => 'CREATE TABLE t (id int PRIMARY KEY)');
+		my $g = Replp2p->group([qw(a b c)], conf => "${LEADER_CONF}replp2p.dead_after = 10\n");
 		my $dsn = $g->sql('a', q{SELECT dsn FROM replp2p.members WHERE node_name = 'c'});
 		my $port = $g->node('c')->port;
 		my $dsn_set = sub { $g->sql($_, "SET client_min_messages = error; SELECT replp2p.set_node_dsn('c', \$\$$dsn\$\$)") foreach @_ };
@@ -43,7 +43,7 @@ cases([],
 		$dsn =~ s/port=$port/port=1/ or die $dsn;
 		$dsn_set->('a', 'b');
 		$g->node('c')->start;
-		$g->eventually('c', q{SELECT now() > pg_postmaster_start_time() + 3 * current_setting('replp2p.dead_after')::interval});
+		$g->eventually('c', q{SELECT now() > pg_postmaster_start_time() + 1.5 * current_setting('replp2p.dead_after')::interval});
 		is($g->sql('c', 'SELECT replp2p.is_ready()'), 'f', 'it is not ready while the leader has a wrong address');
 		$g->node($_)->stop('immediate') foreach 'a', 'b';
 		ok($g->eventually('c', 'SELECT replp2p.is_ready()'), 'it is ready when it sees no leader');
