@@ -14,7 +14,7 @@
  *	  - When the drop of a column commits, no row is on its way that the fill has not seen.
  *	  - Without a fault and without other locks, no row is late, and no command fails.
  *	  - Only a rewrite fails, and twice at most, unless its node restarts or it is repeated too
- *late.
+ * late.
  *	  - When nothing can happen any more, the migration has ended, and all tables are open. If node
  *0 has died, only strict closures remain.
  *

@@ -10,7 +10,7 @@
  *
  * Each restart has a gap, which normally contains no change of a user's table. Its end is stored
  * before the node accepts a write. Its begin is the first record after the previous gap that marks
- *a shutdown, or the end of a recovery. Capture stores that when it reads the record.
+ * a shutdown, or the end of a recovery. Capture stores that when it reads the record.
  *
  * A change in a gap is sent like any other, and health() asks to compare its table. For example,
  * the WAL can lack the old rows of a table without a key.

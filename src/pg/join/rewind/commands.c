@@ -5,8 +5,8 @@
  * A table can look the same here and on the sponsor although a command has changed its rows, for
  * example after ALTER COLUMN ... USING, or after DROP and CREATE. The change logs do not name these
  * rows. A comparison of schemas also leaves out what can differ on purpose
- *(schema/facts/objects.c). This file finds both from the statements. An unknown kind of statement
- *can change any row.
+ * (schema/facts/objects.c). This file finds both from the statements. An unknown kind of statement
+ * can change any row.
  *
  * Called by worker/copy.c.
  */

@@ -16,7 +16,7 @@
  *	  end		 The commit of the rows makes the node active. Then it leaves the state VOID.
  *
  * One transaction changes the schema and all rows. If the sponsor is lost, this node may be the
- *last one with the data, and restore_group() then finds the database as it was before the rewind.
+ * last one with the data, and restore_group() then finds the database as it was before the rewind.
  *
  * Each attempt can use another sponsor. After a crash just before it leaves VOID, the node
  * rewinds again, and finds nothing to change.
