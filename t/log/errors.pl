@@ -66,14 +66,17 @@ cases([qw(a b)], { conf => "max_prepared_transactions = 1\n" },
 			[ 'the key file', "$folder/node.key" ],
 			[ 'its own change log', Replp2p->last_segment($g->log_folder('b', 'b')) ],
 			[ 'the change log of a', Replp2p->last_segment($g->log_folder('b', 'a')) ],
+			[ 'a change log that is only readable', Replp2p->last_segment($g->log_folder('b', 'a')), 0400 ],
 			[ 'the version index', "$folder/versions" ])
 		{
-			my ($what, $path) = @$case;
+			my ($what, $path, $wrong_mode) = @$case;
 			my $mode = (stat $path)[2] // die "$path: $!";
 
 			$b->stop;
 			my $offset = -s $b->logfile;
-			chmod 0, $path;
+			# After a clean stop, a log may have no prepared space that recovery would cut off.
+			truncate($path, length $g->log_records(slurp_file($path))) or die if $wrong_mode;
+			chmod $wrong_mode // 0, $path;
 			$b->start;
 			my $error = qr/ERROR: .*Permission denied/;
 			ok($g->wait_until(sub { slurp_file($b->logfile, $offset) =~ $error }), "$what: the log has the error");

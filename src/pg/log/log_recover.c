@@ -422,6 +422,10 @@ tail_truncate(SegmentScan *scan)
 	rp_log_segment_path(scan->folder, &scan->segments[keep->segment], path);
 	if (size <= keep->offset)
 	{
+		/* fsync_fname() would PANIC, for example for a file that root has copied */
+		if (access(path, R_OK | W_OK) != 0)
+			ereport(ERROR, errcode_for_file_access(),
+					errmsg("could not open file \"%s\": %m", path));
 		fsync_fname(path, false);
 		return removed;
 	}
