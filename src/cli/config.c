@@ -69,6 +69,14 @@ static const char harm_sql[] =
 	" WHERE name = lower($1) AND coalesce($2, '') !~* needed AND (command = 'uninstall'"
 	" OR EXISTS (SELECT FROM replp2p.stat_members WHERE term IS NOT NULL))";
 
+/* A server keeps its former TLS setup if the new one is faulty, but then it does not start again.
+ */
+static const char tls_fault_sql[] =
+	"SELECT format('file \"%s\" of setting \"%s\" does not exist', setting, name) FROM pg_settings"
+	" WHERE CASE WHEN $1 ~ '^ssl' AND name ~ '^ssl_.*_(file|dir)$' AND setting <> ''"
+	" THEN current_setting('ssl')::bool AND (pg_stat_file(setting, true)).size IS NULL END"
+	" ORDER BY name LIMIT 1";
+
 /* The event for that change on $3 nodes. The value of another setting than ours can be a secret. */
 static const char note_sql[] =
 	"SELECT replp2p.log_event(concat(CASE WHEN $2::text IS NULL THEN 're' END, 'set ', lower($1),"
@@ -211,6 +219,8 @@ value_try(const Change *change, int i, bool admitted_peers)
 	const char *state = reload_await(member->session, change->name);
 	const char *fault = strstr(state, NOT_RELOADED) == state ? state : login_fault(member->session);
 
+	if (fault == NULL)
+		fault = sql_value(member->session, tls_fault_sql, ARGS(change->name));
 	if (fault == NULL && admitted_peers)
 		fault = peer_login_fault(member);
 	if (fault != NULL)
@@ -299,7 +309,7 @@ config_change(Session *node, const char *name, const char *value)
 	sql_change(node, note_sql, ARGS(name, value, psprintf("%d of %d", stored, n)));
 	if (options.json)
 		puts(states);
-	if (untried > 0)
+	if (untried > 0 || strncmp(change.name, "ssl", strlen("ssl")) == 0)
 		restart_warn(change.name);
 	if (stored < n)
 		pg_log_info("some nodes lack the change, so run this command again later");

@@ -22,6 +22,8 @@
 #define PROGRESS_MS 250
 #define CONNECT_TIMEOUT_S "5"
 #define CANCEL_TIMEOUT_S 3
+#define MAX_TIMEOUTS 100
+#define QUERY_CANCELED "57014"
 
 const char *volatile interrupt_hint = "Run the command again to continue.";
 
@@ -133,6 +135,24 @@ password_ask(const Session *session)
 	return password;
 }
 
+/* Run a statement that precedes SET statement_timeout. The server's value may lack its unit. */
+static PGresult *
+first_run(PGconn *conn, const char *sql)
+{
+	PGresult *result = PQexec(conn, sql);
+
+	for (int i = 0; i < MAX_TIMEOUTS && !is_interrupted; i++)
+	{
+		const char *code = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+
+		if (code == NULL || strcmp(code, QUERY_CANCELED) != 0)
+			break;
+		PQclear(result);
+		result = PQexec(conn, sql);
+	}
+	return result_require(result);
+}
+
 Session *
 session_try(const char *dsn, bool may_prompt)
 {
@@ -153,12 +173,13 @@ session_try(const char *dsn, bool may_prompt)
 	if (!session_is_open(session))
 		return session;
 	PQsetNoticeReceiver(session->conn, notice_print, NULL);
-	if (!backend_is_own(session->conn, result_require(PQexec(session->conn, BACKEND_SQL))))
+	if (!backend_is_own(session->conn, first_run(session->conn, BACKEND_SQL)))
 		fail("Connect to the port of the server itself.", "cannot use %s: " POOLER_MESSAGE,
 			 session_place(session));
+	(void) first_run(session->conn, "SET statement_timeout = 0");
 	result_require(
 		PQexec(session->conn,
-			   "SET search_path = pg_catalog; SET statement_timeout = 0;"
+			   "SET search_path = pg_catalog;"
 			   " SET client_min_messages = warning; SET standard_conforming_strings = on;"
 			   " SET default_transaction_isolation = 'read committed';"
 			   " SET log_parameter_max_length_on_error = 0;"
@@ -179,7 +200,7 @@ session_beside(const Session *server, const char *dbname)
 	return session_try(dsn->data, false);
 }
 
-/* The pause lets a timeout show that lacks its unit. */
+/* The pauses let a timeout show that lacks its unit, such as 60 for a minute. */
 const char *
 login_fault(const Session *session)
 {
@@ -194,7 +215,8 @@ login_fault(const Session *session)
 	dsn_append(dsn, "target_session_attrs", "any");
 	conn = server_connect(dsn->data);
 	pg_usleep(LOOK_US);
-	if (PQstatus(conn) != CONNECTION_OK || !result_is_ok(PQexec(conn, BACKEND_SQL)))
+	if (PQstatus(conn) != CONNECTION_OK ||
+		!result_is_ok(PQexec(conn, "SELECT pg_catalog.pg_sleep(0.07)")))
 		fault = pg_strdup(PQerrorMessage(conn));
 	PQfinish(conn);
 	return fault;

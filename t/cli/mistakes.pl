@@ -92,6 +92,11 @@ cases([],
 		program_like(on($g, 'a', @set, 'no_such_library'), 1, qr/failed on node "b"/, 'a value that fails only on the second node');
 		is(having($g, "= 'auto_explain, plpgsql'"), 'a b', 'both nodes have the former value');
 
+		program_like(on($g, 'a', qw(config set statement_timeout 30)), 1, qr/failed on node "a".*timeout/s, 'a timeout without its unit');
+		$g->sql('a', 'ALTER SYSTEM SET statement_timeout = 1; SET statement_timeout = 0; SELECT pg_reload_conf()');
+		program_like(on($g, 'a', qw(config reset statement_timeout)), 0, qr/b: in effect/, 'the program can undo one that was set by hand');
+		program_like(on($g, 'a', qw(config set ssl_ciphers HIGH)), 0, qr/cannot be tried without a restart/, 'a setting of TLS');
+		program_like(on($g, 'a', qw(config set ssl on)), 1, qr/failed on node "a".*server\.crt/s, 'a file for TLS that is missing');
 		program_like(on($g, 'a', qw(config set shared_buffers 20MB)), 2, qr/cannot be tried without a restart/, 'a value that needs a restart');
 
 		# The lock holds the program until it has logged in. It then waits for the stopped postmaster to reload.
