@@ -50,6 +50,8 @@ my @KINDS = (
 	[ 'a published table, and publications of the group',
 		q{DROP TABLE line; SELECT replp2p.replicate_ddl('CREATE PUBLICATION void FOR TABLE log')},
 		q{SELECT replp2p.replicate_ddl('CREATE PUBLICATION missed FOR TABLE low, TABLES IN SCHEMA r WITH (publish = insert)')}, 'line' ],
+	[ 'a published table that another one has replaced',
+		'CREATE TABLE swap (LIKE line INCLUDING ALL); DROP TABLE line; ALTER TABLE swap RENAME TO line', undef, 'line' ],
 	[ 'a sequence', 'ALTER SEQUENCE item_id_seq MAXVALUE 5000', undef, $ALL ],
 	[ 'an extension', 'ALTER EXTENSION citext UPDATE', undef, $ALL ]);
 

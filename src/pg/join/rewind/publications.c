@@ -3,7 +3,8 @@
  *	  Keeps tables in their publications while a rewind drops and creates them.
  *
  * A publication belongs to one server, so the node keeps its own definition. It takes the sponsor's
- * only for a table that it lacks, and for a publication that a void or missed command has changed.
+ * only for a table that it lacks, and for a table or a publication that a void or missed command
+ * has replaced or changed.
  *
  * The tables return to a publication before they get their rows. A subscriber then receives these
  * rows, and cannot miss a change in silence.
@@ -28,8 +29,9 @@
 #include "transfer/lists.h"
 
 /*
- * $1: the sponsor's objects. $2: the publications that commands have changed. A sponsor of 0.1.0
- * lists no publications, and no options of its database either.
+ * $1: the sponsor's objects. $2: the publications that commands have changed. $3: the keys of the
+ * objects that they have created, dropped or renamed. A sponsor of 0.1.0 lists no publications, and
+ * no options of its database either.
  */
 /* clang-format off */
 static const char commands_sql[] =
@@ -42,7 +44,9 @@ static const char commands_sql[] =
 	"  SELECT 1, format('DROP PUBLICATION IF EXISTS %I', pubname) FROM changed"
 	"  UNION ALL SELECT 2 + (relation IS NOT NULL)::int, command FROM there"
 	"   WHERE pubname IN (TABLE changed) OR pubname IN (SELECT pubname FROM pg_publication)"
-	"    AND relation <> '' AND to_regclass(nullif(relation, '')) IS NULL"
+	"    AND relation <> '' AND (to_regclass(nullif(relation, '')) IS NULL"
+	"     OR 'r:' || relation = ANY ($3::text[])"
+	"      AND (pubname, relation) NOT IN (SELECT pubname, relation FROM " RP_PUBLISHED "))"
 	"  UNION ALL SELECT 3, command FROM " RP_PUBLISHED " WHERE pubname NOT IN (TABLE changed)"
 	" ) c (step, command) ORDER BY step)::text";
 /* clang-format on */
@@ -51,7 +55,8 @@ List *
 rp_publications_clear(RpJoin *join, const RpRewindCommands *commands)
 {
 	RpArg args[] = {rp_join_column(rp_join_list(join, P2P_COPY_OBJECTS), RP_LIST_OBJECT_ADDRESS),
-					rp_arg_text(rp_texts_join(commands->publications))};
+					rp_arg_text(rp_texts_join(commands->publications)),
+					rp_arg_text(rp_texts_join(commands->keys))};
 	List *restoring = rp_texts_split(rp_catalog_text(commands_sql, args, lengthof(args)));
 	ObjectAddresses *members = new_object_addresses();
 	RpCatalog catalog;
