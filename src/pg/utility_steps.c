@@ -44,6 +44,7 @@
 #include "placement/restored.h"
 #include "placement/statement.h"
 #include "query/pinned_name.h"
+#include "schema/roles/one_server.h"
 #include "schema/run/script_settings.h"
 #include "schema/send/key_index.h"
 #include "schema/send/publish.h"
@@ -52,7 +53,6 @@
 #include "server/compat_statements.h"
 #include "sql/notify.h"
 #include "utility_steps.h"
-#include "schema/roles/one_server.h"
 #include "wal/local_deletes.h"
 
 /* The steps that only one type of statement has. Each list begins with its outermost step. */
@@ -143,12 +143,22 @@ static const TypeSteps steps_by_type[] = {
 		.outer = {rp_one_server_database_utility},
 		.inner = {rp_drops_database_utility}},
 	{T_AlterDatabaseStmt,
+		.outer = {rp_one_server_database_utility},
 		.inner = {rp_drops_database_utility}},
 	{T_RenameStmt,
+		.outer = {rp_one_server_database_utility},
 		.inner = {rp_drops_database_utility}},
 	{T_DropdbStmt,
 		.outer = {rp_one_server_database_utility},
 		.inner = {rp_drops_database_utility}},
+
+	/* Other commands that can change a database */
+	{T_AlterDatabaseSetStmt,
+		.outer = {rp_one_server_database_utility}},
+	{T_AlterOwnerStmt,
+		.outer = {rp_one_server_database_utility}},
+	{T_GrantStmt,
+		.outer = {rp_one_server_database_utility}},
 
 	/* Maintenance and sessions */
 	{T_VacuumStmt,

@@ -20,7 +20,9 @@ is(messages(q{ALTER ROLE postgres PASSWORD 'old'}), '', 'without a leader, there
 leader_set($g, 'b');
 foreach my $case (
 	[ 'CREATE DATABASE other', 'a group of its own' ],
-	[ 'DROP DATABASE other', 'each node' ],
+	(map { [ $_, 'each node' ] } 'ALTER DATABASE other OWNER TO shared', 'ALTER DATABASE other SET work_mem = 5000',
+		'REVOKE CONNECT ON DATABASE other FROM PUBLIC', 'ALTER DATABASE postgres CONNECTION LIMIT -1',
+		'ALTER DATABASE other RENAME TO renamed', 'DROP DATABASE renamed'),
 	[ q{ALTER ROLE postgres PASSWORD 'new'}, $SETTING ],
 	[ q{ALTER ROLE CURRENT_USER RESET work_mem}, 'each node' ],
 	[ 'ALTER ROLE only_here LOGIN', 'replp2p.adopted = on' ],
@@ -28,7 +30,8 @@ foreach my $case (
 {
 	like(messages($case->[0]), qr/WARNING: .* changes only this server.*HINT: .*$case->[1]/s, "on a leader, a warning: $case->[0]");
 }
-is(messages($_), '', "none: $_") foreach 'ALTER ROLE shared LOGIN', 'ALTER ROLE still_here IN DATABASE postgres SET replp2p.adopted = off';
+is(messages($_), '', "none: $_") foreach 'ALTER ROLE shared LOGIN', 'ALTER DATABASE postgres SET work_mem = 5000',
+  'GRANT CONNECT ON DATABASE postgres TO shared', 'GRANT SELECT ON t TO shared', 'ALTER ROLE still_here IN DATABASE postgres SET replp2p.adopted = off';
 
 $g->set($_, $SETTING, 'on') foreach qw(a b);
 is(messages(q{ALTER ROLE postgres PASSWORD 'newer'}), '', 'an operator can let the password of the first superuser be replicated');

@@ -12,6 +12,9 @@
 #include "postgres.h"
 
 #include "catalog/pg_authid.h"
+#include "commands/dbcommands.h"
+#include "miscadmin.h"
+#include "tcop/utility.h"
 #include "utils/acl.h"
 
 #include "membership/adopted_roles.h"
@@ -32,18 +35,51 @@ is_client_of_leader(void)
 	return node != NULL && rp_replicate_ddl && p2p_election_leads(rp_election(node).state);
 }
 
+static bool
+is_other_database(const char *name)
+{
+	return get_database_oid(name, true) != MyDatabaseId;
+}
+
+/* Return whether a statement changes another database, or a property of ours that is not sent. */
+static bool
+changes_database(const Node *statement)
+{
+	const AlterOwnerStmt *owner = (const AlterOwnerStmt *) statement;
+	const GrantStmt *grant = (const GrantStmt *) statement;
+	const ListCell *cell;
+
+	switch (nodeTag(statement))
+	{
+		case T_RenameStmt:
+			return ((const RenameStmt *) statement)->renameType == OBJECT_DATABASE;
+		case T_AlterDatabaseSetStmt:
+			return is_other_database(((const AlterDatabaseSetStmt *) statement)->dbname);
+		case T_AlterOwnerStmt:
+			return owner->objectType == OBJECT_DATABASE && is_other_database(strVal(owner->object));
+		case T_GrantStmt:
+			foreach(cell, grant->objtype == OBJECT_DATABASE ? grant->objects : NIL)
+			{
+				if (is_other_database(strVal(lfirst(cell))))
+					return true;
+			}
+			return false;
+		default:
+			return true;
+	}
+}
+
 void
 rp_one_server_database_utility(RpUtilityCall *call)
 {
-	bool creates = IsA(call->planned->utilityStmt, CreatedbStmt);
+	Node *statement = call->planned->utilityStmt;
+	bool warns = is_client_of_leader() && changes_database(statement);
 
 	rp_utility_continue(call);
-	if (is_client_of_leader())
-		ereport(WARNING,
-				errmsg("%s changes only this server",
-					   creates ? "CREATE DATABASE" : "DROP DATABASE"),
+	if (warns)
+		ereport(WARNING, errmsg("%s changes only this server", CreateCommandName(statement)),
 				errdetail(DETAIL),
-				creates
+				IsA(statement, CreatedbStmt)
 					? errhint(HINT " To replicate the new database, give it a group of its own.")
 					: errhint(HINT));
 }

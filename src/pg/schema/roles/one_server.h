@@ -9,7 +9,7 @@
 
 #include "support/utility_call.h"
 
-/* The step of CREATE DATABASE and DROP DATABASE. */
+/* The step of all statements that can change a database. */
 void rp_one_server_database_utility(RpUtilityCall *call);
 /* Warn if a command alters `role`, which is not adopted. Returns whether there was a warning. */
 bool rp_one_server_role_warn(Node *statement, const char *role);
