@@ -153,7 +153,8 @@ claim_lock(Node *node, int key, const Row *row)
 bool
 absence_matters(const Work *w)
 {
-	bool matters = setting->handler == CUSTOM || setting->merge == MAX || setting->merge == MIN;
+	bool matters = setting->handler == CUSTOM || setting->handler == BY_COLUMN ||
+				   setting->merge == MAX || setting->merge == MIN;
 
 	for (int i = 0; i < w->history->n; i++)
 		matters |= w->history->txns[i].change >= 0 && in(w->node->applied, i);

@@ -10,8 +10,8 @@
  * has by the rules.
  *
  *	  insert, update (of two kinds if there is a merged column: counters add or are set to 0, max
- *	  and min increase or decrease), delete, truncate, key update, delete and insert in one
- *	  transaction, handler change
+ *	  and min increase or decrease; for by_column, one for each column), delete, truncate, key
+ *	  update, delete and insert in one transaction, handler change
  *
  * Some cases are left out because they would repeat others:
  *
@@ -133,6 +133,25 @@ txn_append_delete(Txn *t, int key)
 	t->nops++;
 }
 
+/* Set the values for by_column. An update changes column `variant`, and an insert changes both. */
+static void
+op_change_column(Op *op, int n, const Row *before, int variant)
+{
+	int bits = before->image == 0 ? 0xFF : COLUMN_BITS(variant);
+
+	op->changed = (uint8_t) (before->image == 0 ? 3 : 1 << variant);
+	op->image = (uint8_t) ((before->image & ~bits) | ((n + 1) * 0x11 & bits));
+	if (setting->unique && before->image == 0)
+		op->unique[0] = (uint8_t) (1 + variant);
+	else if (setting->unique)
+		op->unique[0] = (uint8_t) (variant == 0 ? 3 - before->unique[0] : before->unique[0]);
+	if (setting->merge == COUNTER)
+	{
+		op->delta = (int16_t) (1 << n);
+		op->column = (int16_t) ((before->image != 0 ? before->column : 0) + op->delta);
+	}
+}
+
 /*
  * Append an operation that stores a row. `before` is the row that the origin sees. Return false if
  * this variant would repeat another one.
@@ -148,7 +167,13 @@ txn_append_store(Txn *t, int n, int key, const Row *before, int variant)
 		setting->merge == MAX || setting->merge == MIN ||
 		(setting->nchanges > 0 && setting->changes[0].is_merge && setting->changes[0].to == MAX);
 
-	if (is_both())
+	if (has_columns())
+	{
+		if (before->image == 0 && variant > 0 && !setting->unique)
+			return false;
+		op_change_column(&op, n, before, variant);
+	}
+	else if (is_both())
 	{
 		bool counts = setting->merge == COUNTER;
 

@@ -15,7 +15,8 @@
  *				locks.
  *	  forget	The node drops stable versions from key sets, tombstones and version index. A
  *				version is stable if all transactions that have not seen it are here. The model does
- *				this also while a handler change is new, which the server does not.
+ *				this also while a handler change is new, which the server does not. With
+ *				by_column, those transactions must be stable themselves.
  *	  restart	Key sets are built from the logs, which have what is not forgotten. What was only in
  *				memory is lost. The machine may have stopped: then the batches that apply has
  *				committed return to the logs from the notes before the commits.
@@ -512,6 +513,18 @@ search_stable(const Search *search, const Node *node)
 	return stable;
 }
 
+/* Return those stable transactions for which all that have not seen them are stable, too. */
+static unsigned
+stable_twice(const History *history, unsigned stable)
+{
+	unsigned twice = stable;
+
+	for (int i = 0; i < history->n; i++)
+		if (!in(stable, i))
+			twice &= history->txns[i].past;
+	return twice;
+}
+
 /*
  * Forget stable transactions: one with its past, or all. The name of the step shows everything
  * forgotten so far, as bits.
@@ -520,8 +533,11 @@ static bool
 try_forget(Search *search, const Node *node)
 {
 	const History *history = search->history;
-	unsigned stable = search_stable(search, node) & ~(unsigned) node->forgotten;
+	unsigned stable = search_stable(search, node);
 
+	if (has_columns() && plant != PLANT_stable_once)
+		stable = stable_twice(history, stable);
+	stable &= ~(unsigned) node->forgotten;
 	if (is_both())
 		stable = displaced_may_forget(history, node, search->own, stable);
 	if (node->acting > 0 || stable == 0)
@@ -662,7 +678,7 @@ node_is_pending(const Search *search, const Node *node)
 		return search_uncaptured(search, node) != 0 || !displaced_is_quiet(node);
 	if (claims && !setting->unique)
 		return search_uncaptured(search, node) != 0;
-	if (!setting->unique && setting->handler != CUSTOM && setting->merge != MAX &&
+	if (!setting->unique && setting->handler != CUSTOM && !has_columns() && setting->merge != MAX &&
 		setting->merge != MIN && setting->nchanges == 0)
 		return false;
 	return node->touched != 0 || search_uncaptured(search, node) != 0;

@@ -33,6 +33,11 @@
 	X(losing_delete, "a delete that loses leaves a counter as it is") \
 	X(deleted_deltas, "deltas count whatever was deleted") \
 	X(max_pairwise, "max and min compare row and newcomer") \
+	X(covered_changes, "by_column forgets what covered versions have changed") \
+	X(columns_pairwise, "by_column writes the columns of the newcomer into the row") \
+	X(stable_once, "by_column forgets a version while a concurrent one is not stable") \
+	X(unchecked_merge, "a merged row may violate a CHECK") \
+	X(violation_keeps_row, "the row stays as it is if the merged one violates a CHECK") \
 	X(no_epochs, "versions are compared by stamp alone") \
 	X(delete_by_stamp, "where a counter restarts is found by stamp alone") \
 	X(arrival_handler, "a conflict is judged by the handler set here on arrival") \

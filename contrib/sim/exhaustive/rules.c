@@ -34,6 +34,8 @@ static Versions versions_find(const History *history, unsigned set, int key);
 static bool version_is_less(const History *history, const Version *a, const Version *b);
 static Versions versions_siblings(const History *history, const Versions *all);
 static bool versions_fold(const Versions *siblings, Row *row);
+static const Version *column_source(const History *history, const Versions *all,
+									const Versions *siblings, int c);
 static int merged_column(const History *history, const Versions *all, const Versions *siblings);
 static int merged_extreme(const Versions *siblings, Merge merge);
 static int merged_count(const History *history, const Versions *all);
@@ -99,6 +101,20 @@ rules_function(const Row *older, const Row *newer, Row *result)
 	return true;
 }
 
+void
+rules_column_take(Row *row, int c, const Op *op)
+{
+	row->image = (uint8_t) ((row->image & ~COLUMN_BITS(c)) | (op->image & COLUMN_BITS(c)));
+	if (c == 0)
+		row->unique[0] = op->unique[0];
+}
+
+bool
+rules_violates(const Row *row)
+{
+	return setting->checked && (row->image / 16 + row->image % 16) % 2 == 1;
+}
+
 Row
 rules_stored(const Op *op)
 {
@@ -124,6 +140,14 @@ rules_row(const History *history, unsigned set, int key)
 		row = folded;
 	if (row.image == 0)
 		return (Row) {.writer = (uint8_t) (winner->txn + 1)};
+	if (rules_handler_seen(history, winner->txn) == BY_COLUMN)
+	{
+		folded = row;
+		for (int c = 0; c < N_COLUMNS; c++)
+			rules_column_take(&folded, c, column_source(history, &all, &siblings, c)->op);
+		if (!rules_violates(&folded))
+			row = folded;
+	}
 	row.column = (int16_t) merged_column(history, &all, &siblings);
 	row.writer = (uint8_t) (winner->txn + 1);
 	return row;
@@ -244,6 +268,52 @@ versions_fold(const Versions *siblings, Row *row)
 			return false;
 	}
 	return true;
+}
+
+/* Return whether nothing can discard a change: no delete, no CHECK and no other handler. */
+static bool
+changes_are_kept(const Versions *all)
+{
+	for (int i = 0; i < all->n; i++)
+		if (all->versions[i].op->op == P2P_OP_DELETE)
+			return false;
+	return !setting->checked && setting->nchanges == 0;
+}
+
+/*
+ * Return the version that gives column c under by_column. If changes are kept, that is the latest
+ * one that has changed it, as the manual promises. Otherwise it is the greatest sibling with a row
+ * that has seen the latest change which another such sibling has not seen.
+ */
+static const Version *
+column_source(const History *history, const Versions *all, const Versions *siblings, int c)
+{
+	const Version *winner = &siblings->versions[siblings->n - 1];
+
+	for (int i = all->n - 1; i >= 0; i--)
+	{
+		const Version *change = &all->versions[i];
+		const Version *source = NULL;
+		bool is_missed = false;
+
+		if (!in(change->op->changed, c) ||
+			rules_epoch(history, change->txn) != rules_epoch(history, winner->txn))
+			continue;
+		if (changes_are_kept(all))
+			return change;
+		for (int s = 0; s < siblings->n; s++)
+		{
+			const Version *sibling = &siblings->versions[s];
+
+			if (sibling->op == change->op || version_is_in_past(history, change, sibling))
+				source = sibling->op->op == P2P_OP_DELETE ? source : sibling;
+			else
+				is_missed |= sibling->op->op != P2P_OP_DELETE;
+		}
+		if (source != NULL && is_missed)
+			return source;
+	}
+	return winner;
 }
 
 /* Return the value of the merged column. */

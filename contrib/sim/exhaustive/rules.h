@@ -25,6 +25,10 @@ bool rules_may_count(void);
  * older row.
  */
 bool rules_function(const Row *older, const Row *newer, Row *result);
+/* Set column c of *row, and the unique value that belongs to it, to what an operation stores. */
+void rules_column_take(Row *row, int c, const Op *op);
+/* Return whether a merged row violates the CHECK of the table. About half of them do. */
+bool rules_violates(const Row *row);
 /* Return the row that an operation stores. Image 0 means a delete. */
 Row rules_stored(const Op *op);
 /*

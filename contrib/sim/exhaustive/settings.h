@@ -11,7 +11,8 @@ typedef enum Handler
 {
 	LAST_WRITER_WINS,
 	VECTOR_CLOCK,
-	CUSTOM
+	CUSTOM,
+	BY_COLUMN
 } Handler;
 
 typedef enum Merge
@@ -41,6 +42,7 @@ typedef struct Setting
 	int variants; /* number of different values to store */
 	int unique_columns;
 	Claim claim;  /* if it is both tracked and unique */
+	bool checked; /* has a CHECK that merged rows can violate */
 	bool refused; /* tried only if it is named */
 	/* changes of the handler that transactions can make */
 	int nchanges;
@@ -67,6 +69,15 @@ static inline bool
 is_both(void)
 {
 	return setting->tracked && setting->unique;
+}
+
+/* Return whether the handler is by_column, or can become that. */
+static inline bool
+has_columns(void)
+{
+	return setting->handler == BY_COLUMN ||
+		   (setting->nchanges > 0 && !setting->changes[0].is_merge &&
+			setting->changes[0].to == BY_COLUMN);
 }
 
 #endif /* EXHAUSTIVE_SETTINGS_H */

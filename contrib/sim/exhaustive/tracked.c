@@ -11,6 +11,7 @@
  */
 #include "tracked.h"
 
+#include "p2p_columns.h"
 #include "p2p_keyset.h"
 
 #include "capture.h"
@@ -24,6 +25,7 @@
 static void tracked_resolve(const History *history, Node *node, int self, int key, int newcomer,
 							Row here);
 static bool tracked_fold(const P2pKeyVersion *const *siblings, uint32_t n, Row *row);
+static Row tracked_columns(const P2pKeySet *set, P2pSiblings siblings, int newcomer, Row here);
 static void merge_column(const History *history, Node *node, int key, int newcomer, Row here,
 						 const P2pKeyVersion *const *siblings, uint32_t n, Row *row, bool *rewrite);
 static void merge_extreme(Merge merge, const P2pKeyVersion *const *siblings, uint32_t n, Row *row);
@@ -150,6 +152,11 @@ tracked_judge(const History *history, Node *node, int self, int key, int newcome
 	}
 	else if (winner->op == P2P_OP_DELETE)
 		verdict.row = (Row) {0};
+	else if (handler == BY_COLUMN && n > 1)
+	{
+		verdict.rewrite = true;
+		verdict.row = tracked_columns(set, (P2pSiblings) {siblings, n}, newcomer, here);
+	}
 	else if (here.image == 0 || verdict.newcomer_wins || foreign)
 		verdict.row = rules_stored(key_set_op(winner));
 	if (verdict.row.image != 0)
@@ -173,6 +180,32 @@ tracked_fold(const P2pKeyVersion *const *siblings, uint32_t n, Row *row)
 			return false;
 	}
 	return true;
+}
+
+/* Callback of p2p_columns_choose(). */
+static P2pColumnBits
+changed_by(const P2pKeyVersion *version)
+{
+	return (P2pColumnBits) {&key_set_op(version)->changed,
+							plant == PLANT_covered_changes && version->covered ? 0 : 1};
+}
+
+/* Return the row of by_column, like src/pg/conflict/by_column.c. */
+static Row
+tracked_columns(const P2pKeySet *set, P2pSiblings siblings, int newcomer, Row here)
+{
+	const P2pKeyVersion *sources[N_COLUMNS];
+	Row whole = rules_stored(key_set_op(siblings.versions[siblings.count - 1]));
+	bool is_pairwise = plant == PLANT_columns_pairwise && here.image != 0 && newcomer >= 0;
+	Row row = is_pairwise ? here : whole;
+
+	p2p_columns_choose(set, siblings, changed_by, sources, N_COLUMNS);
+	for (int c = 0; c < N_COLUMNS; c++)
+		if (!is_pairwise || sources[c] == &set->versions[newcomer])
+			rules_column_take(&row, c, key_set_op(sources[c]));
+	if (!rules_violates(&row) || plant == PLANT_unchecked_merge)
+		return row;
+	return plant == PLANT_violation_keeps_row && here.image != 0 ? here : whole;
 }
 
 /* Set the merged column. */
