@@ -11,6 +11,12 @@ SET proallargtypes = proallargtypes || 'pg_catalog.int4'::pg_catalog.regtype::pg
 	proargnames = proargnames || 'hint_code'::pg_catalog.text
 WHERE oid = 'replp2p.health()'::pg_catalog.regprocedure;
 
+-- The handler by_column needs no objects.
+COMMENT ON FUNCTION replp2p.set_conflict_handler(regclass, text, regprocedure) IS
+'set on all nodes how conflicts of a table are resolved: last_writer_wins, by_column, vector_clock, or custom with an IMMUTABLE function f(older, newer, replp2p.conflict)';
+COMMENT ON COLUMN replp2p.conflicts.resolution IS 'apply_remote or keep_local (that version won), merged, displaced, or error_winner_stands (a custom function failed or a merged row was invalid, and the latest version won).';
+COMMENT ON COLUMN replp2p.conflicts.message IS 'Error of a custom function, of a merged row, or of a skipped change.';
+
 -- Has a row from when this database has left a group that goes on, until it is a node again.
 CREATE TABLE replp2p.removed_node (
 	since timestamptz PRIMARY KEY

@@ -1328,7 +1328,7 @@ CREATE FUNCTION replp2p.set_conflict_handler(
 RETURNS void
 LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_set_conflict_handler';
 COMMENT ON FUNCTION replp2p.set_conflict_handler(regclass, text, regprocedure) IS
-'set on all nodes how conflicts of a table are resolved: last_writer_wins, vector_clock, or custom with an IMMUTABLE function f(older, newer, replp2p.conflict)';
+'set on all nodes how conflicts of a table are resolved: last_writer_wins, by_column, vector_clock, or custom with an IMMUTABLE function f(older, newer, replp2p.conflict)';
 
 CREATE FUNCTION replp2p.set_column_merge(relation regclass, column_name name, merge text)
 RETURNS void
@@ -3188,7 +3188,7 @@ COMMENT ON COLUMN replp2p.conflicts.id IS 'Argument of revert_conflict().';
 COMMENT ON COLUMN replp2p.conflicts.detected_at IS 'Time at which this node resolved it.';
 COMMENT ON COLUMN replp2p.conflicts.relation IS 'The table, and the key of the row.';
 COMMENT ON COLUMN replp2p.conflicts.conflict_type IS 'Type of the conflict.';
-COMMENT ON COLUMN replp2p.conflicts.resolution IS 'apply_remote or keep_local (that version won), merged, displaced, or error_winner_stands (a custom function failed, and the latest version won).';
+COMMENT ON COLUMN replp2p.conflicts.resolution IS 'apply_remote or keep_local (that version won), merged, displaced, or error_winner_stands (a custom function failed or a merged row was invalid, and the latest version won).';
 COMMENT ON COLUMN replp2p.conflicts.key IS 'The table, and the key of the row.';
 COMMENT ON COLUMN replp2p.conflicts.local_row IS 'The row that was here, that arrived, and that resulted. NULL stands for a delete.';
 COMMENT ON COLUMN replp2p.conflicts.remote_row IS 'The row that was here, that arrived, and that resulted. NULL stands for a delete.';
@@ -3200,7 +3200,7 @@ COMMENT ON COLUMN replp2p.conflicts.remote_seq IS 'Node, seq and stamp of the ve
 COMMENT ON COLUMN replp2p.conflicts.local_stamp IS 'Node, seq and stamp of the version that was here.';
 COMMENT ON COLUMN replp2p.conflicts.remote_stamp IS 'Node, seq and stamp of the version that arrived.';
 COMMENT ON COLUMN replp2p.conflicts.relationship IS 'concurrent, or after if the incoming change had seen the other row with its unique value.';
-COMMENT ON COLUMN replp2p.conflicts.message IS 'Error of a custom function, or of a skipped change.';
+COMMENT ON COLUMN replp2p.conflicts.message IS 'Error of a custom function, of a merged row, or of a skipped change.';
 COMMENT ON COLUMN replp2p.conflicts.kept_row IS 'The row that has won. NULL if a delete has won.';
 COMMENT ON COLUMN replp2p.conflicts.lost_row IS 'The row that has lost, and its node. NULL if the two were merged.';
 COMMENT ON COLUMN replp2p.conflicts.lost_origin IS 'The row that has lost, and its node. NULL if the two were merged.';

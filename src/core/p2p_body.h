@@ -58,7 +58,8 @@ typedef enum P2pValueKind
 	P2P_VALUE_NULL = 'n',
 	P2P_VALUE_BINARY = 'b',
 	P2P_VALUE_TEXT = 't',
-	P2P_VALUE_UNCHANGED = 'u', /* unchanged TOAST value that is omitted */
+	/* unchanged TOAST value that is omitted; in an old tuple: the new tuple has the same value */
+	P2P_VALUE_UNCHANGED = 'u',
 	P2P_VALUE_REFERENCE = 'r', /* unchanged TOAST value that an earlier change has sent */
 	P2P_VALUE_ABSENT = '-'     /* not part of this tuple, which contains only the key */
 } P2pValueKind;
@@ -90,6 +91,13 @@ static inline bool
 p2p_value_is_unchanged(const P2pValue *value)
 {
 	return value->kind == P2P_VALUE_UNCHANGED || value->kind == P2P_VALUE_REFERENCE;
+}
+
+/* Return whether a tuple has the value itself, which may be NULL. */
+static inline bool
+p2p_value_is_sent(const P2pValue *value)
+{
+	return value->kind != P2P_VALUE_ABSENT && !p2p_value_is_unchanged(value);
 }
 
 /* Where the change log of the same origin has a value: its anchor (p2p_hold.h). */

@@ -37,6 +37,8 @@
 
 /* From this version on, an update may refer to a large value, or omit it (p2p_hold.h). */
 #define P2P_PROTOCOL_REFERENCES 2
+/* From this version on, a table may have the conflict handler by_column (p2p_columns.h). */
+#define P2P_PROTOCOL_BY_COLUMN 2
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

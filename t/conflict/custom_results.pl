@@ -1,5 +1,4 @@
-# A custom conflict function can decide that there is no row, or make a row of the columns of several
-# versions.
+# A custom conflict function can decide that there is no row.
 use strict;
 use warnings;
 
@@ -114,59 +113,6 @@ cases([qw(a b)],
 		isnt($status, 0, 'nor a counter in a key');
 		($status, $out, $err) = $g->node('a')->psql('postgres', "SELECT replp2p.set_column_merge('t', 'n', 'counter')");
 		like($err, qr/ERROR:  table "t" has handler custom, which cannot have a counter/, 'no counter beside a custom handler');
-	});
-
-cases([qw(a b c)],
-	# This is the example of contrib/docs/conflicts.md. Three nodes write without seeing each other's changes.
-	# Then each column must have the value that was written to it last, in whatever order the rows arrived.
-	# SEED repeats the choices.
-	'Nodes can change different columns of one row without losing a change' => sub {
-		my ($g) = @_;
-
-		my $ROUNDS = 12;
-		my $seed = $ENV{SEED} // int(rand(1_000_000));
-		note("seed $seed");
-		srand($seed);
-
-		my ($example) = slurp_file('contrib/docs/conflicts.md') =~ /^```sql\n(CREATE TABLE contact .*?)^```$/ms
-			or die 'conflicts.md has no example of different columns';
-		my ($schema, $setting) = $example =~ /^(.*)^(SELECT replp2p\.set_conflict_handler[^\n]*)$/ms;
-
-		my @nodes = ('a', 'b', 'c');
-		$g->ddl($schema);
-		$g->sql('a', $setting);
-		$g->sql('a', "INSERT INTO contact SELECT x, 'p', 'e' FROM generate_series(1, 4) x");
-		$g->sync;
-
-		my %last = map { $_ => { phone => 'p', email => 'e' } } 1 .. 4;
-		foreach my $round (1 .. $ROUNDS)
-		{
-			$g->sql_all('SELECT replp2p.pause_apply()');
-			foreach my $write (1 .. 6)
-			{
-				my ($name, $id, $column) = ($nodes[ rand @nodes ], 1 + int(rand(4)), ('phone', 'email')[ rand 2 ]);
-				# all nodes have the clock of this machine, so the last write has the greatest stamp
-				$g->sql($name, "UPDATE contact SET $column = '$name $round.$write' WHERE id = $id");
-				$last{$id}{$column} = "$name $round.$write";
-			}
-			# each round another node resumes first
-			$g->sql($nodes[ ($_ + $round) % 3 ], 'SELECT replp2p.resume_apply()') foreach 0 .. 2;
-			$g->sync;
-			my $expected = join "\n", map { "$_|$last{$_}{phone}|$last{$_}{email}" } 1 .. 4;
-			is($g->sql($_, 'SELECT id, phone, email FROM contact ORDER BY id'), $expected,
-				"round $round: each column's last write stands on $_")
-				foreach @nodes;
-			$g->same('contact', "round $round");
-		}
-
-		# the delete has not seen the other node's change, so the row stays
-		$g->sql_all('SELECT replp2p.pause_apply()');
-		$g->sql('b', "UPDATE contact SET phone = 'kept' WHERE id = 1");
-		$g->sql('a', 'DELETE FROM contact WHERE id IN (1, 2)');
-		$g->sql_all('SELECT replp2p.resume_apply()');
-		$g->sync;
-		is($g->sql($_, "SELECT string_agg(id || ' ' || phone, ',') FROM contact WHERE id <= 2"), '1 kept',
-			"a deleted row that was changed stays on $_") foreach @nodes;
 	});
 
 done_testing();

@@ -132,6 +132,8 @@ sees('c', 'a 1, b 1, c 2', 'a node can use the new version only then');
 $g->sql('a', 'ALTER EXTENSION replp2p UPDATE');
 sees('c', 'a 2, b 1, c 2', 'it does without a restart');
 all_flow('one node is left');
+like($g->sql_as('postgres', 'a', "SELECT replp2p.set_conflict_handler('t', 'by_column')"),
+	qr/55000: handler by_column needs protocol version 2/, 'a handler that it does not know is refused');
 is($g->log_version('a', $_), 1, "$_ still writes what all can read") foreach $g->names;
 sees('b', 'a 2, b 1, c 2', 'the last one knows of the others');
 

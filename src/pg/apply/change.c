@@ -135,6 +135,7 @@ rp_apply_certify_tracked(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag
 	rp_owner_begin(map->role, &before);
 	if (old_values)
 		rp_values_to_slot(map, old_values, open->old, NULL, NULL);
+	open->old_values = old_values;
 	new_values = rp_references_resolve(txn->node, txn->slot_version.slot, map, new_values);
 	if (new_values)
 		rp_values_to_slot(map, new_values, open->incoming, open->given, open->unavailable);

@@ -193,7 +193,7 @@ supersedes(const RpSetTable *table, const RpSetChange *later, const RpSetChange 
 			 !values_are_identical(&later->new_values[i], &earlier->new_values[i])) ||
 			later->new_values[i].kind == P2P_VALUE_ABSENT)
 			return false;
-		if (later->old_values != NULL && later->old_values[i].kind != P2P_VALUE_ABSENT &&
+		if (later->old_values != NULL && p2p_value_is_sent(&later->old_values[i]) &&
 			!values_are_identical(&later->old_values[i], &earlier->new_values[i]))
 			return false;
 	}

@@ -283,7 +283,7 @@ old_row_differs(RpOpenRelation *open, TupleTableSlot *row)
 		bool isnull;
 		Datum value;
 
-		if (open->old_values[i].kind == P2P_VALUE_ABSENT ||
+		if (!p2p_value_is_sent(&open->old_values[i]) ||
 			(map->remote.columns[i].flags & P2P_COLUMN_KEY) != 0 || attno < 0)
 			continue;
 		nsent++;

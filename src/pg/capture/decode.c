@@ -44,6 +44,9 @@
  * If the table has counters (set_column_merge), updates and deletes always contain the old key and
  * the old values of the counters. Receivers need the difference between the old and the new value.
  *
+ * If the table has the handler by_column, an update always has an old row, too. That row marks the
+ * columns which the update has left as they were. Their old values are not sent.
+ *
  * An UPDATE that leaves a TOAST value unchanged has only a pointer to it. The value is taken from
  * the old row if the WAL contains it there. Otherwise decode_toast.c decides whether the value is
  * sent, referred to or omitted.
@@ -118,6 +121,7 @@ typedef struct Row
 	bool only_old;          /* an old row: only key and counters are sent */
 	AttrNumber only_column; /* only the key and this column are sent; 0: all */
 	bool is_loaded;         /* it is part of a reload */
+	bool marks_unchanged;   /* the old row of an update, for by_column */
 } Row;
 
 /* The capture worker of this process; NULL: it must not use the plugin. */
@@ -511,7 +515,8 @@ put_insert(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 }
 
 /*
- * Write an update. It contains the old key only if the key has changed, or the table has counters.
+ * Write an update. It contains the old key only if the key has changed, or the table has counters
+ * or the handler by_column.
  */
 static void
 put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderBufferChange *change)
@@ -531,8 +536,9 @@ put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 	if (old_tuple != NULL)
 		heap_deform_tuple(old_tuple, desc, entry->old_values, entry->old_nulls);
 	resolve_toast(capture, entry, old_tuple != NULL);
-	send_old =
-		old_tuple != NULL && (!old_row.only_old || entry->has_counters || key_differs(entry));
+	old_row.marks_unchanged = entry->by_column;
+	send_old = old_tuple != NULL &&
+			   (!old_row.only_old || entry->has_counters || entry->by_column || key_differs(entry));
 	item_put(capture, entry, P2P_TAG_UPDATE, send_old ? &old_row : NULL, &new_row);
 }
 
@@ -765,6 +771,25 @@ key_differs(RpDecodeRelation *entry)
 	return false;
 }
 
+/*
+ * Return whether an update has stored the same bytes again. The old row must be complete. A TOAST
+ * value that is still on disk is not read: the WAL has each value that an update has stored.
+ */
+static bool
+column_is_unchanged(const RpDecodeRelation *entry, const RpDecodeColumn *column)
+{
+	int a = column->attno;
+	Datum old = entry->old_values[a];
+	Datum new = entry->new_values[a];
+
+	if (entry->old_nulls[a] || entry->new_nulls[a])
+		return entry->old_nulls[a] == entry->new_nulls[a];
+	if (old == new || (column->length == -1 && VARATT_IS_EXTERNAL_ONDISK(DatumGetPointer(new))))
+		return true;
+	return !(column->length == -1 && VARATT_IS_EXTERNAL_ONDISK(DatumGetPointer(old))) &&
+		   datum_image_eq(old, new, column->byval, column->length);
+}
+
 /* Write the columns of one row. */
 static void
 put_row(RpCapture *capture, RpDecodeRelation *entry, const Row *row)
@@ -778,7 +803,9 @@ put_row(RpCapture *capture, RpDecodeRelation *entry, const Row *row)
 		if (!column->key &&
 			(row->only_old ? !column->counter
 						   : row->only_column != 0 && row->only_column != column->attno + 1))
-			value.kind = P2P_VALUE_ABSENT;
+			value.kind = row->marks_unchanged && column_is_unchanged(entry, column)
+							 ? P2P_VALUE_UNCHANGED
+							 : P2P_VALUE_ABSENT;
 		else if (row->nulls[column->attno])
 			value.kind = P2P_VALUE_NULL;
 		else if (row->is_resolved && column->unchanged.way == RP_UNCHANGED_OMITTED)

@@ -7,8 +7,9 @@
  * replp2p.excluded_tables.
  *
  * Two tables contain our rules: replp2p.excluded_tables, and replp2p.table_handlers, which names
- * the counter columns. Both are user catalog tables. So capture can read them with the same
- * historic snapshot as the columns, as they were when the change was made.
+ * the counter columns and the tables with the handler by_column. Both are user catalog tables. So
+ * capture can read them with the same historic snapshot as the columns, as they were when the
+ * change was made.
  *
  * The name of the table's owner is sent, too. A receiver compares it with the owner of its own
  * table (rows/relation.c).
@@ -79,8 +80,11 @@ static bool forget_is_due = false;             /* an invalidation has arrived wh
 typedef struct Rule
 {
 	Oid relid;
-	AttrNumber counter; /* a counter column; 0: the table is excluded */
+	AttrNumber subject; /* a counter column, or one of the following */
 } Rule;
+
+#define RULE_EXCLUDED 0
+#define RULE_BY_COLUMN (-1)
 
 /* All rules, as they were when they were last read. */
 static bool rules_valid = false;
@@ -93,9 +97,9 @@ static void relations_forget(void);
 static void relations_empty_if_full(void);
 static void relation_build(RpDecodeRelation *entry, Relation relation);
 static bool relation_is_replicated(RpDecodeRelation *entry, Relation relation);
-static bool rule_holds(Oid relid, AttrNumber counter);
+static bool rule_holds(Oid relid, AttrNumber subject);
 static bool exclusion_rule(HeapTuple tuple, TupleDesc desc, Rule *rule);
-static bool counter_rule(HeapTuple tuple, TupleDesc desc, Rule *rule);
+static bool handler_rule(HeapTuple tuple, TupleDesc desc, Rule *rule);
 static void rules_load(const char *list_name,
 					   bool (*rule_of)(HeapTuple tuple, TupleDesc desc, Rule *rule));
 static void columns_build(RpDecodeRelation *entry, Relation relation, Bitmapset *key);
@@ -259,6 +263,7 @@ relation_build(RpDecodeRelation *entry, Relation relation)
 	key = rp_relation_key(relation);
 	entry->has_key = !bms_is_empty(key);
 	entry->full = relation->rd_rel->relreplident == REPLICA_IDENTITY_FULL || !entry->has_key;
+	entry->by_column = entry->full && entry->has_key && rule_holds(relid, RULE_BY_COLUMN);
 	entry->is_shell = rp_table_is_elsewhere(relid);
 	columns_build(entry, relation, key);
 	MemoryContextSwitchTo(old);
@@ -280,23 +285,23 @@ relation_is_replicated(RpDecodeRelation *entry, Relation relation)
 	entry->is_schema_log = ours && strcmp(name, RP_SCHEMA_LOG) == 0;
 	return relation->rd_rel->relkind == RELKIND_RELATION &&
 		   rp_never_replicated_reason(entry->relid, relation->rd_rel) == NULL &&
-		   (ours || !rule_holds(entry->relid, 0));
+		   (ours || !rule_holds(entry->relid, RULE_EXCLUDED));
 }
 
-/* Is there such a rule in the current historic snapshot? counter = 0: is the table excluded? */
+/* Is there such a rule in the current historic snapshot? */
 static bool
-rule_holds(Oid relid, AttrNumber counter)
+rule_holds(Oid relid, AttrNumber subject)
 {
 	if (!rules_valid)
 	{
 		nrules = 0;
 		rules_valid = true;
 		rules_load(EXCLUSION_LIST, exclusion_rule);
-		rules_load(HANDLER_LIST, counter_rule);
+		rules_load(HANDLER_LIST, handler_rule);
 	}
 	for (int i = 0; i < nrules; i++)
 	{
-		if (rules[i].relid == relid && rules[i].counter == counter)
+		if (rules[i].relid == relid && rules[i].subject == subject)
 			return true;
 	}
 	return false;
@@ -309,25 +314,27 @@ exclusion_rule(HeapTuple tuple, TupleDesc desc, Rule *rule)
 	bool isnull;
 
 	rule->relid = DatumGetObjectId(rp_tuple_column(tuple, 1, desc, &isnull));
-	rule->counter = 0;
+	rule->subject = RULE_EXCLUDED;
 	return !isnull;
 }
 
 /*
- * Read a rule from a row of table_handlers; false: the row is not about a counter. Rows that a
- * later one supersedes are read, too, which does no harm.
+ * Read a rule from a row of table_handlers; false: the row is neither about a counter nor about
+ * by_column. Rows that a later one supersedes are read, too, which does no harm.
  */
 static bool
-counter_rule(HeapTuple tuple, TupleDesc desc, Rule *rule)
+handler_rule(HeapTuple tuple, TupleDesc desc, Rule *rule)
 {
 	bool isnull;
 	Datum setting = rp_tuple_column(tuple, ANUM_HANDLER_SETTING, desc, &isnull);
+	const char *name = isnull ? "" : TextDatumGetCString(setting);
 
-	if (isnull || strcmp(TextDatumGetCString(setting), "counter") != 0)
-		return false;
 	rule->relid = DatumGetObjectId(rp_tuple_column(tuple, ANUM_HANDLER_RELATION, desc, &isnull));
-	rule->counter = DatumGetInt16(rp_tuple_column(tuple, ANUM_HANDLER_COLUMN, desc, &isnull));
-	return rule->counter > 0;
+	rule->subject = DatumGetInt16(rp_tuple_column(tuple, ANUM_HANDLER_COLUMN, desc, &isnull));
+	if (strcmp(name, "by_column") != 0)
+		return strcmp(name, "counter") == 0 && rule->subject > 0;
+	rule->subject = RULE_BY_COLUMN;
+	return true;
 }
 
 /*

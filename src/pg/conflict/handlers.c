@@ -495,6 +495,17 @@ rp_handler_of_epoch(const RpTableHandlers *handlers, const P2pVersion *epoch)
 	return NULL;
 }
 
+bool
+rp_handlers_include(const RpTableHandlers *handlers, RpHandlerKind kind)
+{
+	for (int i = 0; handlers != NULL && i < handlers->nchanges; i++)
+	{
+		if (handlers->changes[i].kind == kind)
+			return true;
+	}
+	return false;
+}
+
 /* Return true if this is the last change of its column that the version has seen. */
 bool
 rp_merge_is_seen(const RpColumnMerge *merge, const P2pKeyVersion *version)

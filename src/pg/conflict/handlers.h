@@ -105,6 +105,8 @@ P2pVersion rp_handler_epoch(const RpTableHandlers *handlers, const P2pKeyVersion
  */
 const RpHandlerChange *rp_handler_of_epoch(const RpTableHandlers *handlers,
 										   const P2pVersion *epoch);
+/* Return whether any known change of a table's handler sets this kind. handlers may be NULL. */
+bool rp_handlers_include(const RpTableHandlers *handlers, RpHandlerKind kind);
 /*
  * Return whether merge applies to version. It does if the version has seen this change of the
  * column's merge, and no later one. For a counter, the version then carries a delta, provided that

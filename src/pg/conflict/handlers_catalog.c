@@ -43,7 +43,8 @@
  * ends, and increments handler_changes after it has acquired the lock. Apply reads that counter
  * in exclusive mode, and publishes it in handlers_settled after it has committed what it found. So
  * either apply sees the entry, or the counter shows that its finding is stale. Apply never waits
- * for the exclusive lock, because a client may hold a conflicting lock for a long time.
+ * for the exclusive lock, because a client may hold a conflicting lock for a long time. The same
+ * lock protects RpNode.lacks_by_column.
  *
  * Called by sql/set_handler.c for changes that are made here, by apply for those of other nodes and
  * for settling, and by join/tables/own_tables.c for those of the donor.
@@ -128,6 +129,7 @@ static const char *const handler_names[] = {
 	[RP_LAST_WRITER_WINS] = "last_writer_wins",
 	[RP_VECTOR_CLOCK] = "vector_clock",
 	[RP_CUSTOM] = "custom",
+	[RP_BY_COLUMN] = "by_column",
 };
 
 static const char *const merge_names[] = {
@@ -298,7 +300,6 @@ rp_handlers_register(const RpApplyTransaction *txn, TupleTableSlot *slot)
 	RpChangeVersion made = {txn->version, InvalidTransactionId, false};
 	Oid relid;
 	AttrNumber attno;
-	RpMergeKind merge;
 
 	row_read(slot, &row);
 	if (p2p_origin_equal(&row.author, &node->members[RP_SELF].origin))
@@ -308,8 +309,8 @@ rp_handlers_register(const RpApplyTransaction *txn, TupleTableSlot *slot)
 
 	rp_catalog_open(&catalog);
 	rp_handler_row_resolve(&row, &relid, &attno);
-	if (rp_handler_entry_add(node, &row, relid, attno, &made) && attno > 0 &&
-		rp_merge_kind_by_name(row.setting, &merge) && merge == RP_MERGE_COUNTER)
+	if (rp_handler_entry_add(node, &row, relid, attno, &made) && OidIsValid(relid) &&
+		(attno > 0 || row.column[0] == '\0') && rp_handler_needs_old_rows(&row))
 		(void) rp_replica_identity_set_full(relid);
 	rp_catalog_close(&catalog);
 }
@@ -423,6 +424,8 @@ rp_handler_entry_add(RpNode *node, const RpHandlerRow *row, Oid relid, AttrNumbe
 			SPI_OK_INSERT, args, lengthof(args)) == 0)
 		return false;
 	pg_atomic_fetch_add_u64(&node->handler_changes, 1);
+	if (strcmp(row->setting, handler_names[RP_BY_COLUMN]) == 0)
+		pg_atomic_write_u32(&node->lacks_by_column, 0);
 	xact_changes_note(node);
 	old = MemoryContextSwitchTo(TopTransactionContext);
 	copy = palloc(sizeof(RpHandlerRow));
@@ -449,6 +452,13 @@ rp_handler_entry_is_new(const RpHandlerRow *row)
 	return false;
 }
 
+bool
+rp_handler_needs_old_rows(const RpHandlerRow *row)
+{
+	return strcmp(row->setting, merge_names[RP_MERGE_COUNTER]) == 0 ||
+		   strcmp(row->setting, handler_names[RP_BY_COLUMN]) == 0;
+}
+
 /* Set REPLICA IDENTITY FULL unless the table has it. Locks the table exclusively. */
 bool
 rp_replica_identity_set_full(Oid relid)
@@ -468,8 +478,8 @@ rp_replica_identity_set_full(Oid relid)
 	if (!by_key)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("replica identity of table %s is not its primary key", name),
-				errdetail("A counter needs REPLICA IDENTITY FULL, so that updates contain the old "
-						  "values."),
+				errdetail("A counter and the handler by_column need REPLICA IDENTITY FULL, so that "
+						  "updates contain the old values."),
 				errhint("Set REPLICA IDENTITY DEFAULT for the table on every node, and try "
 						"again."));
 	/*
@@ -632,6 +642,10 @@ rp_handlers_settle(RpNode *node)
 		for (uint64 i = 0; i < n; i++)
 			entry_settle(node, &entries[i], &stable, &applied);
 		superfluous_delete();
+		pg_atomic_write_u32(&node->lacks_by_column,
+							rp_catalog_run("SELECT FROM replp2p.table_handlers"
+										   " WHERE setting = 'by_column'",
+										   SPI_OK_SELECT, NULL, 0) == 0);
 		if (rp_catalog_run("SELECT FROM replp2p.table_handlers WHERE NOT settled", SPI_OK_SELECT,
 						   NULL, 0) == 0)
 		{
@@ -645,15 +659,14 @@ rp_handlers_settle(RpNode *node)
 
 /*
  * Check again for a table or column that did not exist here when the change arrived. If it exists
- * now, store it, and set REPLICA IDENTITY FULL for a counter. If that is impossible, updates made
- * on this node have no old values, and count as absolute values on every node. While clients use
- * the table, this is postponed, because apply must not wait for them.
+ * now, store it, and set REPLICA IDENTITY FULL if the change needs that. If that is impossible,
+ * updates made on this node have no old values, and set all columns on every node. While clients
+ * use the table, this is postponed, because apply must not wait for them.
  */
 static void
 row_resolve_late(RpNode *node, RpHandlerEntry *entry)
 {
-	RpMergeKind merge;
-	bool is_counter;
+	bool needs_full = rp_handler_needs_old_rows(&entry->row);
 	Relation rel;
 	bool by_key;
 
@@ -662,10 +675,8 @@ row_resolve_late(RpNode *node, RpHandlerEntry *entry)
 	rp_handler_row_resolve(&entry->row, &entry->relid, &entry->attno);
 	if (entry_lacks_table(entry))
 		return;
-	is_counter = entry->attno != 0 && rp_merge_kind_by_name(entry->row.setting, &merge) &&
-				 merge == RP_MERGE_COUNTER;
 	/* apply must not wait for a client that has locked the table, or just dropped it */
-	if (is_counter && (!ConditionalLockRelationOid(entry->relid, AccessExclusiveLock) ||
+	if (needs_full && (!ConditionalLockRelationOid(entry->relid, AccessExclusiveLock) ||
 					   get_rel_name(entry->relid) == NULL))
 	{
 		entry->relid = InvalidOid;
@@ -673,7 +684,7 @@ row_resolve_late(RpNode *node, RpHandlerEntry *entry)
 	}
 	entry_update(node, entry);
 	handlers_invalidate(entry->relid);
-	if (!is_counter)
+	if (!needs_full)
 		return;
 	rel = table_open(entry->relid, NoLock);
 	by_key = rel->rd_rel->relreplident == REPLICA_IDENTITY_DEFAULT;

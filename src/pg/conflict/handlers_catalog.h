@@ -17,7 +17,8 @@ typedef enum RpHandlerKind
 {
 	RP_LAST_WRITER_WINS = 0,
 	RP_VECTOR_CLOCK,
-	RP_CUSTOM
+	RP_CUSTOM,
+	RP_BY_COLUMN
 } RpHandlerKind;
 
 /* The column merges that set_column_merge() can choose. */
@@ -154,6 +155,8 @@ bool rp_change_version_resolve(RpNode *node, RpChangeVersion *made);
  * column is not found. Takes no lock.
  */
 void rp_handler_row_resolve(const RpHandlerRow *row, Oid *relid, AttrNumber *attno);
+/* Return whether row sets a counter or by_column, which need REPLICA IDENTITY FULL. */
+bool rp_handler_needs_old_rows(const RpHandlerRow *row);
 /*
  * Set REPLICA IDENTITY FULL for a table, so that its updates carry the old values. Return false if
  * it was already set. Raises an ERROR if the table has REPLICA IDENTITY NOTHING, or a replica

@@ -15,15 +15,17 @@
  * A version is dropped when
  *
  *	  it is stable, or
- *	  it is covered, no version of its set is pending, and its table has no column merge
+ *	  it is covered, no version of its set is pending, and its table has neither a column merge
+ *		nor the handler by_column
  *
  * Dropping covered versions does not change the result. The version that covers them is greater,
  * and a transaction that has not seen a covered version has not seen the covering one either. So
  * the winner, the siblings and the conflicts that are reported stay the same. The greatest
- * delete is kept. Column merges need covered versions, since a counter sums them, too.
+ * delete is kept. Column merges need covered versions, since a counter sums them, too. by_column
+ * needs to know which columns they have changed.
  *
- * Without column merges, memory therefore grows with the number of recently written keys (about 300
- * bytes each), not with the number of writes.
+ * In other tables, memory therefore grows with the number of recently written keys (about 300 bytes
+ * each), not with the number of writes.
  *
  * A truncate is a version of every key of its table. The table keeps its truncates in a set of
  * their own, and each new key set begins with them. A truncate replaces the earlier deletes of its
@@ -32,8 +34,8 @@
  * The handler epochs of versions follow the handlers of the table: when these change, all epochs
  * are computed again. When the column merges change, the sets are built again from the logs. A new
  * merge needs deltas, and also versions that were dropped as covered. The deltas of a removed merge
- * must be dropped. The logs still have everything, because nothing is trimmed while a change is
- * unsettled.
+ * must be dropped. The same holds for by_column. The logs still have everything, because nothing is
+ * trimmed while a change is unsettled.
  *
  * table_of() brings the handler epochs of a table's versions up to date. So each function first
  * calls it, and only then reads any set.
@@ -84,7 +86,8 @@ struct RpKeyTable
 	uint64 epochs_of;  /* hash of the handler changes that the epochs were computed from */
 	uint64 *merges_of; /* hashes of the merges that the sets were built for */
 	int nmerges;
-	uint32 builds_wanted; /* incremented when the merges have changed */
+	bool by_column;       /* the sets were built for this handler */
+	uint32 builds_wanted; /* incremented when the merges or by_column have changed */
 	uint32 builds_done;   /* builds_wanted as of the last build */
 };
 
@@ -149,7 +152,7 @@ rp_keyset_get(Oid relid, RpKeyHash key)
 	return &entry_of(relid, key)->versions.set;
 }
 
-/* Return whether the column merges of a table have changed since its sets were built. */
+/* Return whether the sets of a table were built for other rules than it has now. */
 bool
 rp_keysets_build_is_due(Oid relid, uint32 *wanted)
 {
@@ -442,6 +445,11 @@ table_of(Oid relid)
 	table->handlers = handlers;
 	table_epochs_follow(table);
 	table_merges_follow(table);
+	if (table->by_column != rp_handlers_include(handlers, RP_BY_COLUMN))
+	{
+		table->by_column = !table->by_column;
+		table->builds_wanted += table->by_column;
+	}
 	if (!found)
 		table->builds_done = table->builds_wanted;
 	return table;
@@ -591,7 +599,7 @@ set_put(RpVersionSet *in, const P2pKeyVersion *version, RpSharedDeps *deps,
 static void
 set_prune(RpVersionSet *in)
 {
-	if (!in->pending && in->table->nmerges == 0)
+	if (!in->pending && in->table->nmerges == 0 && !in->table->by_column)
 		rp_version_set_prune(in);
 }
 

@@ -18,6 +18,7 @@
 #ifndef RP_KEYSET_H
 #define RP_KEYSET_H
 
+#include "p2p_columns.h"
 #include "p2p_keyset.h"
 
 #include "node/shmem.h"
@@ -29,10 +30,11 @@
  */
 typedef struct RpKeyPayload
 {
-	uint16 slot;        /* slot of the version's origin */
-	int ndeltas;        /* number of deltas, and length of both arrays */
-	AttrNumber *attnos; /* the column of each delta, from 1 */
-	bytea **deltas;     /* for rp_counter_add() */
+	uint16 slot;           /* slot of the version's origin */
+	int ndeltas;           /* number of deltas, and length of both arrays */
+	AttrNumber *attnos;    /* the column of each delta, from 1 */
+	bytea **deltas;        /* for rp_counter_add() */
+	P2pColumnBits changed; /* rp_columns_changed() */
 } RpKeyPayload;
 
 /*
@@ -43,7 +45,8 @@ typedef struct RpKeyPayload
 P2pKeySet *rp_keyset_get(Oid relid, RpKeyHash key);
 /*
  * Return whether the key sets of a table must be built from the logs again, because its column
- * merges have changed. If so, pass *wanted to rp_keysets_build_done() after the build.
+ * merges have changed, or its handler has become by_column. If so, pass *wanted to
+ * rp_keysets_build_done() after the build.
  */
 bool rp_keysets_build_is_due(Oid relid, uint32 *wanted);
 /* Note that a table's key sets were built. wanted comes from rp_keysets_build_is_due(). */

@@ -20,6 +20,7 @@
 #include "nodes/bitmapset.h"
 #include "utils/memutils.h"
 
+#include "conflict/changed_columns.h"
 #include "conflict/counter_delta.h"
 #include "conflict/key_set.h"
 #include "conflict/key_set_build.h"
@@ -203,6 +204,7 @@ version_add(const RpPassItem *item, const RpTableHandlers *handlers, const RpPas
 	RpKeyPayload payload = {.slot = item->version.slot};
 
 	rp_counter_deltas(handlers, &version, keys->old, keys->new, &payload);
+	payload.changed = rp_columns_changed(handlers, rp_pass_map(item->table), op, item->old_values);
 	rp_keyset_put(handlers->relid, op == P2P_OP_DELETE ? keys->old_key : keys->new_key, &version,
 				  item->deps, &payload);
 }

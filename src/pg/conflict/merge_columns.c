@@ -41,8 +41,6 @@
 #include "conflict/key_set.h"
 #include "conflict/merge_columns.h"
 
-static RpMergeKind merge_obeyed(const RpTableHandlers *handlers, AttrNumber attno,
-								const P2pKeyVersion *version);
 static bool is_first_of_column(const RpTableHandlers *handlers, int m);
 static bool is_key_column(const RpRelationMap *map, AttrNumber attno);
 static bool was_counter(const RpTableHandlers *handlers, AttrNumber attno);
@@ -54,9 +52,8 @@ static Datum value_to_numeric(RpOpenRelation *open, AttrNumber attno, Datum valu
 static Datum numeric_to_value(RpOpenRelation *open, AttrNumber attno, Datum number);
 static Datum number_from_text(const char *text);
 
-/* Return the merge of a column that applies to a version. */
-static RpMergeKind
-merge_obeyed(const RpTableHandlers *handlers, AttrNumber attno, const P2pKeyVersion *version)
+RpMergeKind
+rp_merge_obeyed(const RpTableHandlers *handlers, AttrNumber attno, const P2pKeyVersion *version)
 {
 	for (int m = 0; m < handlers->nmerges; m++)
 	{
@@ -118,7 +115,7 @@ rp_merge_columns(RpTrackedKey *t)
 
 		if (!is_first_of_column(handlers, m) || is_key_column(t->open->map, attno))
 			continue;
-		kind = merge_obeyed(handlers, attno, t->winner);
+		kind = rp_merge_obeyed(handlers, attno, t->winner);
 		if (kind == RP_MERGE_MAX || kind == RP_MERGE_MIN)
 			extreme_merge(t, attno, kind);
 		else if (was_counter(handlers, attno))

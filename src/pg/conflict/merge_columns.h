@@ -11,6 +11,9 @@
 
 #include "conflict/tracked_image.h"
 
+/* Return the merge of a column (from 1) that applies to a version. */
+RpMergeKind rp_merge_obeyed(const RpTableHandlers *handlers, AttrNumber attno,
+							const P2pKeyVersion *version);
 /*
  * Compute the columns of t->row that have a merge (counter, max or min) from the versions in
  * t->set.

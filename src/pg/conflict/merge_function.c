@@ -83,10 +83,11 @@ typedef struct Fold
 	FmgrInfo function;
 	TupleDesc conflict_type;
 	char *name; /* name of f, for messages */
+	RpImage *result;
+	char *message; /* why the result is unusable, or NULL */
 } Fold;
 
-static bool fold_guarded(Fold *fold, RpImage **result, char **message);
-static RpImage *fold_run(Fold *fold, char **message);
+static void fold_run(void *arg);
 static RpImage *fold_call(Fold *fold, const P2pKeyVersion *older_version, const RpImage *older,
 						  const P2pKeyVersion *newer_version, const RpImage *newer);
 static Datum row_composite(RpOpenRelation *open, const RpImage *image);
@@ -111,7 +112,12 @@ rp_merge_function_fold(RpTrackedKey *t, const RpHandlerChange *handler, RpImage 
 			(void) rp_tracked_image(t, t->siblings[i]);
 	}
 	function_prepare(&fold, handler);
-	return fold_guarded(&fold, result, message);
+	*message =
+		rp_merge_guarded(fold_run, &fold, psprintf("conflict handler function %s", fold.name));
+	if (*message == NULL)
+		*message = fold.message;
+	*result = fold.result;
+	return *message == NULL;
 }
 
 /*
@@ -142,33 +148,26 @@ function_prepare(Fold *fold, const RpHandlerChange *handler)
 	fold->conflict_type = lookup_rowtype_tupdesc_copy(type, -1);
 }
 
-/*
- * Fold inside a subtransaction. Return false and a message if f raised an error of its own, or its
- * result is unusable. Throw other errors again: then the transaction fails, and is retried later.
- */
-static bool
-fold_guarded(Fold *fold, RpImage **result, char **message)
+/* After an error that is thrown again, the transaction fails, and is retried later. */
+char *
+rp_merge_guarded(void (*run)(void *arg), void *arg, const char *what)
 {
 	MemoryContext context = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
 	ErrorData *volatile error = NULL;
-	RpImage *volatile image = NULL;
-	char *volatile text = NULL;
 	volatile bool timed_out = false;
 
 	BeginInternalSubTransaction(NULL);
 	MemoryContextSwitchTo(context);
 	PG_TRY();
 	{
-		char *said = NULL;
 		int settings_level = NewGUCNestLevel();
 
 		for (size_t i = 0; i < lengthof(handler_settings); i++)
 			(void) set_config_option(handler_settings[i][0], handler_settings[i][1], PGC_SUSET,
 									 PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
 		PushActiveSnapshot(GetLatestSnapshot());
-		image = fold_run(fold, &said);
-		text = said;
+		run(arg);
 		PopActiveSnapshot();
 		AtEOXact_GUC(false, settings_level);
 		ReleaseCurrentSubTransaction();
@@ -187,25 +186,19 @@ fold_guarded(Fold *fold, RpImage **result, char **message)
 
 	if (timed_out)
 		ereport(ERROR, errcode(ERRCODE_QUERY_CANCELED),
-				errmsg("conflict handler function %s took longer than %d ms", fold->name,
-					   rp_change_timeout_ms),
+				errmsg("%s took longer than %d ms", what, rp_change_timeout_ms),
 				errhint("Make the function faster, or raise replp2p.change_timeout. "
 						"The change is then applied automatically."));
 	if (error && is_waiting_class(error->sqlerrcode))
 		ReThrowError(error);
-	*message =
-		error ? psprintf("%s: %s", unpack_sql_state(error->sqlerrcode), error->message) : text;
-	*result = image;
-	return *message == NULL;
+	return error ? psprintf("%s: %s", unpack_sql_state(error->sqlerrcode), error->message) : NULL;
 }
 
-/*
- * Call f for each version in turn. If a result is unusable, *message says why; otherwise it stays
- * NULL.
- */
-static RpImage *
-fold_run(Fold *fold, char **message)
+/* Callback of rp_merge_guarded(): call f for each version in turn. Set the result or a message. */
+static void
+fold_run(void *arg)
 {
+	Fold *fold = arg;
 	RpTrackedKey *t = fold->t;
 	RpImage *result = NULL;
 
@@ -220,11 +213,11 @@ fold_run(Fold *fold, char **message)
 			result = fold_call(fold, t->siblings[i - 1], result, version, newer);
 		if (result && !key_is_kept(t, result))
 		{
-			*message = psprintf("%s changed the key of the row", fold->name);
-			return NULL;
+			fold->message = psprintf("%s changed the key of the row", fold->name);
+			return;
 		}
 	}
-	return result;
+	fold->result = result;
 }
 
 /* Call f once, with its timeout. */

@@ -18,5 +18,11 @@
  */
 bool rp_merge_function_fold(RpTrackedKey *t, const RpHandlerChange *handler, RpImage **result,
 							char **message);
+/*
+ * Call run(arg) like such a function: with fixed settings, in a subtransaction. Return the message
+ * of an error that every node would get, or NULL if there was none. Raise any other error again.
+ * `what` names the code in the error about a timeout.
+ */
+char *rp_merge_guarded(void (*run)(void *arg), void *arg, const char *what);
 
 #endif /* RP_CONFLICT_MERGE_FUNCTION_H */

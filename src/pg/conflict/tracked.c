@@ -11,8 +11,9 @@
  *	last_writer_wins	the winner's image
  *	vector_clock		the winner's image; the other versions are shown as siblings
  *	custom				the handler's function, folded over all siblings
+ *	by_column			for each column, the value of one sibling (by_column.c)
  *
- * Columns with a merge are set after that (merge_columns.c).
+ * Columns with a merge get their values from merge_columns.c.
  *
  * The order of the steps matters, because local clients write at the same time:
  *
@@ -44,6 +45,8 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "conflict/by_column.h"
+#include "conflict/changed_columns.h"
 #include "conflict/counter_delta.h"
 #include "conflict/displaced.h"
 #include "conflict/displaced_notes.h"
@@ -219,6 +222,7 @@ newcomer_add(RpApplyTransaction *txn, RpTrackedKey *t, P2pOp op)
 
 	rp_counter_deltas(t->handlers, &version, TTS_EMPTY(t->open->old) ? NULL : t->open->old,
 					  t->open->incoming, &payload);
+	payload.changed = rp_columns_changed(t->handlers, t->open->map, op, t->open->old_values);
 	rp_keyset_add(t->set, &version, txn->deps, &payload);
 	newcomer_find(t, &version);
 }
@@ -262,6 +266,7 @@ key_judge_versions(RpTrackedKey *t)
 {
 	const RpHandlerChange *handler = NULL;
 	P2pKeySet *set = t->set;
+	bool by_column;
 
 	t->images = palloc0_array(RpImage *, Max(set->count, 1));
 	t->siblings = palloc_array(const P2pKeyVersion *, Max(set->count, 1));
@@ -275,6 +280,7 @@ key_judge_versions(RpTrackedKey *t)
 		return;
 
 	handler = rp_handler_of_epoch(t->handlers, &t->winner->epoch);
+	by_column = handler && handler->kind == RP_BY_COLUMN && t->nsiblings > 1;
 	if (handler && handler->kind == RP_CUSTOM && t->nsiblings > 1 && !obeys_counter(t, t->winner))
 	{
 		RpImage *result;
@@ -290,14 +296,16 @@ key_judge_versions(RpTrackedKey *t)
 	}
 	else if (t->winner->op == P2P_OP_DELETE)
 		t->row = NULL;
-	else if (t->here == NULL || t->newcomer_wins ||
+	else if (t->here == NULL || t->newcomer_wins || by_column ||
 			 (t->newcomer < 0 && rp_tracked_slot_version(t->node, t->winner).slot != RP_SELF))
 		t->row = rp_tracked_image(t, t->winner);
-	if (t->row)
-	{
-		t->row = rp_image_copy(t->row, t->open->map->natts);
-		rp_merge_columns(t);
-	}
+	if (t->row == NULL)
+		return;
+	t->row = rp_image_copy(t->row, t->open->map->natts);
+	rp_merge_columns(t);
+	t->rewrite |= by_column;
+	if (by_column)
+		rp_by_column_merge(t);
 }
 
 /*
@@ -321,11 +329,9 @@ obeys_counter(RpTrackedKey *t, const P2pKeyVersion *version)
 static bool
 absence_matters(RpTrackedKey *t)
 {
-	for (int i = 0; i < t->handlers->nchanges; i++)
-	{
-		if (t->handlers->changes[i].kind == RP_CUSTOM)
-			return true;
-	}
+	if (rp_handlers_include(t->handlers, RP_CUSTOM) ||
+		rp_handlers_include(t->handlers, RP_BY_COLUMN))
+		return true;
 	for (int m = 0; m < t->handlers->nmerges; m++)
 	{
 		if (t->handlers->merges[m].kind == RP_MERGE_MAX ||

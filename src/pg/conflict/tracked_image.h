@@ -63,7 +63,7 @@ typedef struct RpTrackedKey
 	RpImage *row; /* the row that the key must have; NULL if it must have none */
 	bool merged;  /* row was computed from other versions besides the winner */
 	bool rewrite; /* write the row even if it is unchanged; see key_store_row() in tracked.c */
-	/* error message if the custom handler has failed; the row is then that of the winner */
+	/* error message if the handler has failed; the row is then that of the winner */
 	char *message;
 } RpTrackedKey;
 

@@ -7,7 +7,7 @@
  *
  * Deps are shared: all versions of a transaction refer to one copy, and so do those of the origin's
  * next transactions as long as their deps are equal. The copy counts its references, one of which
- * is last_deps. Versions without deltas share one payload for each origin.
+ * is last_deps. Versions without deltas and changed columns share one payload for each origin.
  *
  * The set of a counter has an entry for each unstable write of its row, and none of them may be
  * discarded. So sets have no size limit. Instead the server log has a warning when a set grows
@@ -240,7 +240,7 @@ version_release(P2pKeyVersion *version)
 	RpKeyPayload *payload = version->payload;
 
 	deps_release(rp_deps_of(version));
-	if (payload->ndeltas > 0)
+	if (payload != rp_payload_plain(payload->slot))
 		pfree(payload);
 }
 
@@ -295,17 +295,18 @@ deps_release(RpSharedDeps *deps)
 		pfree(deps);
 }
 
-/* Copy a payload into one allocation. Without deltas, return the shared one of the origin. */
+/* Copy a payload into one allocation. If it has only a slot, return the shared one of the origin.
+ */
 static RpKeyPayload *
 payload_copy(const RpKeyPayload *payload)
 {
 	RpKeyPayload *copy;
 	Size head =
 		INTALIGN(sizeof(RpKeyPayload) + (sizeof(bytea *) + sizeof(AttrNumber)) * payload->ndeltas);
-	Size size = head;
+	Size size = head + payload->changed.length;
 	char *next;
 
-	if (payload->ndeltas == 0)
+	if (payload->ndeltas == 0 && payload->changed.length == 0)
 		return rp_payload_plain(payload->slot);
 	for (int i = 0; i < payload->ndeltas; i++)
 		size += INTALIGN(VARSIZE(payload->deltas[i]));
@@ -320,5 +321,7 @@ payload_copy(const RpKeyPayload *payload)
 		copy->deltas[i] = memcpy(next, payload->deltas[i], VARSIZE(payload->deltas[i]));
 		next += INTALIGN(VARSIZE(next));
 	}
+	if (payload->changed.length > 0)
+		copy->changed.bytes = memcpy(next, payload->changed.bytes, payload->changed.length);
 	return copy;
 }

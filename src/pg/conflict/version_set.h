@@ -42,8 +42,8 @@ RpSharedDeps *rp_deps_share(int slot, const P2pVector *deps);
 /* Return the RpSharedDeps to which version refers. The version must be in a set. */
 RpSharedDeps *rp_deps_of(const P2pKeyVersion *version);
 /*
- * Return the shared payload for those versions of the origin in slot that have no counter deltas.
- * It is never freed.
+ * Return the shared payload for those versions of the origin in slot that have no counter deltas
+ * and no changed columns. It is never freed.
  */
 RpKeyPayload *rp_payload_plain(int slot);
 

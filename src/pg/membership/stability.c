@@ -33,6 +33,11 @@
  *
  * Nothing is dropped while a change of conflict handlers may be unsettled (conflict/handlers.h).
  *
+ * The handler by_column needs a version until all that have not seen it are stable, too
+ * (core/p2p_columns.h). When it becomes stable, these are all applied here. So while a table may
+ * have this handler, a stable vector is published only when the applied vector of its time is
+ * stable. Under load that takes one more round of acks.
+ *
  *	  stable_seq -> segments of change logs, of all origins and former members
  *				 -> files of the version index
  *				 -> tombstones and key versions, which apply drops itself
@@ -67,6 +72,8 @@ struct RpStability
 	RpNode *node;
 	P2pAck *acks[RP_MAX_MEMBERS];       /* by slot; allocated for the first ack */
 	uint64 trimmed_seq[RP_MAX_MEMBERS]; /* seq up to which its log was last trimmed */
+	P2pVector delayed;                  /* a stable vector that waits to be published */
+	P2pVector delayed_until;            /* the applied vector of that time */
 	int64 trim_due_us;
 	int64 expire_due_us;
 };
@@ -82,6 +89,8 @@ typedef struct StableSeqs
 
 static P2pAck *ack_of(RpStability *stability, int slot);
 static bool stable_vector(RpStability *stability, const P2pVector *durable, P2pVector *stable);
+static void publish_delayed(RpStability *stability, const P2pVector *durable,
+							const P2pVector *stable);
 static void publish_stable(RpNode *node, const P2pVector *stable);
 static bool trim_is_due(RpStability *stability, const StableSeqs *stable);
 static void copy_stable(RpNode *node, StableSeqs *stable);
@@ -139,8 +148,12 @@ rp_stability_step(RpStability *stability)
 	LWLockRelease(&node->lock);
 	rp_stability_hear(stability, RP_SELF, &self, &own);
 
-	if (stable_vector(stability, &durable, &stable))
+	if (!stable_vector(stability, &durable, &stable))
+		return;
+	if (pg_atomic_read_u32(&node->lacks_by_column) != 0 || p2p_vector_covers(&stable, &durable))
 		publish_stable(node, &stable);
+	else
+		publish_delayed(stability, &durable, &stable);
 }
 
 /*
@@ -173,6 +186,18 @@ stable_vector(RpStability *stability, const P2pVector *durable, P2pVector *stabl
 		return false;
 	p2p_stable_vector(acks, n, stable);
 	return true;
+}
+
+/* Publish the vector that waits if its time has come, and let `stable` wait in its place. */
+static void
+publish_delayed(RpStability *stability, const P2pVector *durable, const P2pVector *stable)
+{
+	p2p_vector_meet(&stability->delayed_until, durable); /* without members that were released */
+	if (!p2p_vector_covers(stable, &stability->delayed_until))
+		return;
+	publish_stable(stability->node, &stability->delayed);
+	stability->delayed = *stable;
+	stability->delayed_until = *durable;
 }
 
 /* Raise stable_seq of every origin, including former members. */

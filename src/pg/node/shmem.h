@@ -245,6 +245,8 @@ typedef struct RpNode
 	 */
 	pg_atomic_uint64 handler_changes;
 	pg_atomic_uint64 handlers_settled;
+	/* 1 = apply has found that no table has the handler by_column: membership/stability.c */
+	pg_atomic_uint32 lacks_by_column;
 
 	/*
 	 * The next fields decide whether clients may write. Each writing statement reads them without a

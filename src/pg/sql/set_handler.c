@@ -18,9 +18,10 @@
  * The apply worker also reads local changes from this node's own log, and then it holds no lock on
  * their tables. There it accepts invalidation messages first (versions/own_log.c).
  *
- * A counter needs the old values of every update, so its table gets REPLICA IDENTITY FULL: here at
- * once, and on each other node when it applies the change. The call holds an ACCESS EXCLUSIVE lock
- * meanwhile, so that no update that was logged without old values commits after the change.
+ * A counter and by_column need the old values of every update, so the table gets REPLICA IDENTITY
+ * FULL: here at once, and on each other node when it applies the change. The call holds an ACCESS
+ * EXCLUSIVE lock meanwhile, so that no update that was logged without old values commits after the
+ * change.
  */
 #include "postgres.h"
 
@@ -44,20 +45,28 @@
 #include "conflict/handler_function.h"
 #include "conflict/handlers_catalog.h"
 #include "membership/setup.h"
+#include "node/status/protocol.h"
 #include "placement/restored.h"
 #include "query/catalog.h"
 #include "query/partition_bound.h"
+#include "support/monotonic.h"
 #include "support/row_builder.h"
+#include "support/wait.h"
 #include "tables/placement_label.h"
 #include "tables/replica_identity.h"
 #include "tables/tables.h"
 #include "versions/xid_versions.h"
+
+/* A node that has just started or joined needs a moment to learn the group's protocol version. */
+#define PROTOCOL_WAIT_US (5 * USECS_PER_SEC)
+#define PROTOCOL_POLL_MS 20
 
 PG_FUNCTION_INFO_V1(rp_set_conflict_handler);
 PG_FUNCTION_INFO_V1(rp_set_column_merge);
 PG_FUNCTION_INFO_V1(rp_get_table_handlers);
 
 static RpNode *node_active_required(void);
+static void by_column_protocol_required(RpNode *node);
 static Relation table_required(Oid relid, LOCKMODE mode);
 static void function_required(Oid function, Relation rel);
 static AttrNumber column_required(Relation rel, const char *column, RpMergeKind merge);
@@ -83,7 +92,7 @@ rp_set_conflict_handler(PG_FUNCTION_ARGS)
 	if (!rp_handler_kind_by_name(handler, &kind))
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("there is no conflict handler \"%s\"", handler),
-				errhint("Use last_writer_wins, vector_clock or custom."));
+				errhint("Use last_writer_wins, by_column, vector_clock or custom."));
 	if ((kind == RP_CUSTOM) == PG_ARGISNULL(2))
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg(kind == RP_CUSTOM ? "handler custom needs a handler_function"
@@ -91,7 +100,9 @@ rp_set_conflict_handler(PG_FUNCTION_ARGS)
 				errhint("Call replp2p.set_conflict_handler('table', 'custom', 'function(t, t, "
 						"replp2p.conflict)')."));
 
-	rel = table_required(relid, ShareRowExclusiveLock);
+	if (kind == RP_BY_COLUMN)
+		by_column_protocol_required(node);
+	rel = table_required(relid, kind == RP_BY_COLUMN ? AccessExclusiveLock : ShareRowExclusiveLock);
 	if (kind == RP_CUSTOM)
 	{
 		Oid function = PG_GETARG_OID(2);
@@ -156,6 +167,24 @@ node_active_required(void)
 				errhint("Call replp2p.wait_for_ready() first, or call this function on another "
 						"node."));
 	return node;
+}
+
+/* ERROR unless all members know by_column. Any other one could apply nothing more of this node. */
+static void
+by_column_protocol_required(RpNode *node)
+{
+	int64 deadline_us = rp_monotonic_us() + PROTOCOL_WAIT_US;
+
+	while (rp_protocol_group(node) < P2P_PROTOCOL_BY_COLUMN)
+	{
+		if (rp_monotonic_us() >= deadline_us)
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("handler by_column needs protocol version %d", P2P_PROTOCOL_BY_COLUMN),
+					errdetail("The group uses version %d.", rp_protocol_group(node)),
+					errhint("Update replp2p on all members, and run ALTER EXTENSION replp2p "
+							"UPDATE. See the column protocol of replp2p.stat_members."));
+		rp_pause(PROTOCOL_POLL_MS, RP_WAIT_PEER);
+	}
 }
 
 /*
@@ -352,7 +381,6 @@ static bool
 change_make(RpNode *node, RpHandlerRow *row, Oid relid, AttrNumber attno)
 {
 	RpCatalog catalog;
-	RpMergeKind merge;
 	bool news;
 
 	rp_catalog_open(&catalog);
@@ -364,12 +392,12 @@ change_make(RpNode *node, RpHandlerRow *row, Oid relid, AttrNumber attno)
 		placed_refuse(relid, row);
 		change_publish(row, relid);
 		(void) rp_handler_entry_add(node, row, relid, attno, NULL);
-		if (attno > 0 && rp_merge_kind_by_name(row->setting, &merge) && merge == RP_MERGE_COUNTER &&
-			rp_replica_identity_set_full(relid))
+		if (rp_handler_needs_old_rows(row) && rp_replica_identity_set_full(relid))
 			ereport(NOTICE,
 					errmsg("table \"%s\" now has REPLICA IDENTITY FULL", get_rel_name(relid)),
-					errdetail("A counter needs the old values of updates. The table gets this "
-							  "setting on every node."));
+					errdetail("%s needs the old values of updates. The table gets this setting on "
+							  "every node.",
+							  attno > 0 ? "A counter" : "The handler by_column"));
 	}
 	rp_catalog_close(&catalog);
 	return news;

@@ -46,12 +46,13 @@ my @FEATURES = (
 		CREATE POLICY even ON {leaf} USING (id::int % 2 = 0)' },
 	counter => { rule => q{SELECT replp2p.set_column_merge('{leaf}', 'n', 'counter')}, refuses => ['no_key'] },
 	vector_clock => { rule => q{SELECT replp2p.set_conflict_handler('{leaf}', 'vector_clock')}, refuses => ['no_key'] },
+	by_column => { rule => q{SELECT replp2p.set_conflict_handler('{leaf}', 'by_column')}, refuses => ['no_key'] },
 	custom => { refuses => [qw(no_key counter)], rule => q{
 		CREATE FUNCTION {leaf}_older({leaf}, {leaf}, replp2p.conflict) RETURNS {leaf} IMMUTABLE LANGUAGE sql
 			AS 'SELECT coalesce($1, $2)';
 		SELECT replp2p.set_conflict_handler('{leaf}', 'custom', '{leaf}_older({leaf}, {leaf}, replp2p.conflict)')} },
 	placed => { on_node => q{SELECT replp2p.set_placement('{leaf}', nodes => '{a,b}')},
-		refuses => [qw(no_key unique exclusion foreign_key counter vector_clock custom)] },
+		refuses => [qw(no_key unique exclusion foreign_key counter vector_clock by_column custom)] },
 );
 my %FEATURES = @FEATURES;
 

@@ -6,7 +6,7 @@
 # decides who wins is for contrib/sim and t/ to show; here the machine is real.)
 #
 # Where replp2p has them, there is a table for each way to decide conflicts, too: vector_clock,
-# custom, merged columns, and a second unique key.
+# by_column, custom, merged columns, and a second unique key.
 package Torture::Workload::Storm;
 
 use strict;
@@ -72,6 +72,21 @@ my %TABLE = (
 	storm_clock => {
 		needs => 'set_conflict_handler',
 		first => "SELECT replp2p.set_conflict_handler('storm_clock', 'vector_clock')" },
+	# some merged rows violate the CHECK; the trigger keeps clients from doing so
+	storm_columns => {
+		needs => 'removed_node',    # of the same release
+		first => <<'SQL' },
+CREATE FUNCTION storm_columns_fit() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+	IF NEW.v LIKE '%7' AND NEW.other IS NULL THEN
+		NEW.other := 'needed';
+	END IF;
+	RETURN NEW;
+END $$;
+CREATE TRIGGER fit BEFORE INSERT OR UPDATE ON storm_columns FOR EACH ROW EXECUTE FUNCTION storm_columns_fit();
+ALTER TABLE storm_columns ADD CHECK (v NOT LIKE '%7' OR other IS NOT NULL);
+SELECT replp2p.set_conflict_handler('storm_columns', 'by_column'), replp2p.set_column_merge('storm_columns', 'n', 'counter');
+SQL
 	storm_custom => {
 		needs => 'set_conflict_handler',
 		first => <<'SQL' },
