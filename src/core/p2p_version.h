@@ -39,6 +39,8 @@
 #define P2P_PROTOCOL_REFERENCES 2
 /* From this one on, small batches are compressed in sessions (p2p_dictionary.h) and in the WAL. */
 #define P2P_PROTOCOL_PACKING 2
+/* From this version on, a table may have the conflict handler by_column (p2p_columns.h). */
+#define P2P_PROTOCOL_BY_COLUMN 2
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions
