@@ -17,6 +17,9 @@
  */
 #include "postgres.h"
 
+#include "utils/acl.h"
+#include "catalog/pg_attrdef.h"
+#include "catalog/namespace.h"
 #include "access/generic_xlog.h"
 #include "access/htup_details.h"
 #include "access/relation.h"
@@ -42,6 +45,7 @@
 
 #include "node/workers/worker.h"
 #include "query/catalog.h"
+#include "support/depend.h"
 #include "query/pinned_name.h"
 #include "query/spare_locks.h"
 #include "sequences/column_last.h"
@@ -182,23 +186,70 @@ rp_sequences_find(const List *which)
 	return found;
 }
 
+/* A column that may have values of a sequence. */
+typedef struct Column
+{
+	Oid table;
+	const char *name;
+} Column;
+
+/* Append a column if it is an integer column of a lasting table. */
+static List *
+user_add(List *columns, Oid table, AttrNumber number)
+{
+	char kind = get_rel_relkind(table);
+	Oid type = get_atttype(table, number); /* a dropped column has none */
+	Column column = {table, get_attname(table, number, true)};
+
+	if ((kind != RELKIND_RELATION && kind != RELKIND_PARTITIONED_TABLE) || column.name == NULL ||
+		(type != INT2OID && type != INT4OID && type != INT8OID) ||
+		isAnyTempNamespace(get_rel_namespace(table)))
+		return columns;
+	return lappend(columns, memcpy(palloc_object(Column), &column, sizeof(column)));
+}
+
 /*
- * The columns that use sequence $1: it belongs to the column, or the column's default calls it.
- * Anybody can write such a default, so the owner of the table must have the right to use the
+ * Return the columns that use a sequence: it belongs to the column, or the column's default calls
+ * it. Anybody can write such a default, so the owner of the table must have the right to use the
  * sequence.
+ *
+ * This is no query, because the catalogs have no statistics during a join. The planner would read
+ * a whole catalog for each sequence.
  */
-static const char users_sql[] =
-	"SELECT DISTINCT a.attrelid, a.attname FROM ("
-	"  SELECT refobjid, refobjsubid, true FROM pg_catalog.pg_depend"
-	"  WHERE classid = 'pg_class'::regclass AND objid = $1 AND refclassid = 'pg_class'::regclass"
-	"  UNION ALL SELECT f.adrelid, f.adnum, false FROM pg_catalog.pg_depend d"
-	"  JOIN pg_catalog.pg_attrdef f ON d.classid = 'pg_attrdef'::regclass AND f.oid = d.objid"
-	"  WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = $1) u (relid, attnum, owns)"
-	" JOIN pg_catalog.pg_attribute a ON a.attrelid = u.relid AND a.attnum = u.attnum"
-	" JOIN pg_catalog.pg_class c ON c.oid = a.attrelid"
-	" WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND NOT a.attisdropped"
-	" AND a.atttypid IN ('int2'::regtype, 'int4'::regtype, 'int8'::regtype)"
-	" AND (owns OR has_sequence_privilege(c.relowner, $1, 'USAGE, UPDATE'))";
+static List *
+users_find(Oid sequence)
+{
+	ObjectAddress owning = InvalidObjectAddress;
+	List *columns = NIL;
+	const ListCell *cell;
+
+	CommandCounterIncrement();
+	foreach(cell, rp_dependencies(RelationRelationId, sequence))
+	{
+		const FormData_pg_depend *row = lfirst(cell);
+
+		if (row->refclassid != RelationRelationId)
+			continue;
+		ObjectAddressSubSet(owning, RelationRelationId, row->refobjid, row->refobjsubid);
+		columns = user_add(columns, row->refobjid, (AttrNumber) row->refobjsubid);
+	}
+	foreach(cell, rp_dependents(RelationRelationId, sequence))
+	{
+		const FormData_pg_depend *row = lfirst(cell);
+		ObjectAddress user = row->classid == AttrDefaultRelationId
+								 ? GetAttrDefaultColumnAddress(row->objid)
+								 : InvalidObjectAddress;
+		Oid owner = rp_table_owner(user.objectId);
+		bool is_missing = false;
+
+		if (OidIsValid(owner) &&
+			(user.objectId != owning.objectId || user.objectSubId != owning.objectSubId) &&
+			pg_class_aclcheck_ext(sequence, owner, ACL_USAGE | ACL_UPDATE, &is_missing) ==
+				ACLCHECK_OK)
+			columns = user_add(columns, user.objectId, (AttrNumber) user.objectSubId);
+	}
+	return columns;
+}
 
 /*
  * Where an ORM may store the values of sequence $1, which it calls without a default: in the
@@ -214,31 +265,42 @@ static const char keys_sql[] =
 	" AND a.atttypid IN ('int4'::regtype, 'int8'::regtype)"
 	" AND c.relowner = (SELECT s.relowner FROM pg_catalog.pg_class s WHERE s.oid = $1)";
 
-/*
- * Find the last value between two limits in the columns of a query. Returns the number of columns.
- * Leaves *last as it is if they have no such value. Needs an open catalog.
- */
-static uint64
-columns_last(const char *sql, Oid relation, bool descending, int64 low, int64 high, int64 *last)
+/* Return the columns of keys_sql. Needs an open catalog. */
+static List *
+keys_find(Oid sequence)
 {
-	RpArg args[] = {rp_arg_oid(relation)};
-	uint64 n = rp_catalog_run(sql, SPI_OK_SELECT, args, lengthof(args));
-	Oid *tables = palloc(n * sizeof(Oid) + 1);
-	char(*columns)[NAMEDATALEN] = palloc(n * NAMEDATALEN + 1);
+	RpArg args[] = {rp_arg_oid(sequence)};
+	uint64 n = rp_catalog_run(keys_sql, SPI_OK_SELECT, args, lengthof(args));
+	Column *found = palloc_array(Column, n + 1);
+	List *columns = NIL;
 
 	for (uint64 i = 0; i < n; i++)
 	{
-		tables[i] = DatumGetObjectId(rp_column(i, 1));
-		rp_column_name(i, 2, columns[i]);
+		found[i] = (Column) {DatumGetObjectId(rp_column(i, 1)),
+							 pstrdup(NameStr(*DatumGetName(rp_column(i, 2))))};
+		columns = lappend(columns, &found[i]);
 	}
-	for (uint64 i = 0; i < n; i++)
+	return columns;
+}
+
+/*
+ * Find the last value between two limits in some columns. Returns the number of columns. Leaves
+ * *last as it is if they have no such value. Needs an open catalog.
+ */
+static int
+columns_last(const List *columns, bool descending, int64 low, int64 high, int64 *last)
+{
+	const ListCell *cell;
+
+	foreach(cell, columns)
 	{
+		const Column *column = lfirst(cell);
 		int64 value;
 
-		if (rp_column_last(tables[i], columns[i], descending, (RpLimits) {low, high}, &value))
+		if (rp_column_last(column->table, column->name, descending, (RpLimits) {low, high}, &value))
 			*last = descending ? Min(*last, value) : Max(*last, value);
 	}
-	return n;
+	return list_length(columns);
 }
 
 /*
@@ -252,7 +314,7 @@ rows_skip(Oid relation, bool descending, int64 *from)
 	int64 last = none;
 
 	/* any writer can store a bigint so far ahead that few values would be left after it */
-	(void) columns_last(users_sql, relation, descending, *from / 2 + PG_INT64_MIN / 2,
+	(void) columns_last(users_find(relation), descending, *from / 2 + PG_INT64_MIN / 2,
 						*from / 2 + PG_INT64_MAX / 2 + 1, &last);
 	if (last == none)
 		return;
@@ -275,7 +337,7 @@ keys_last(Oid relation, int64 low, int64 high)
 	{
 		keys.owner = InvalidOid;
 		keys.last = 0;
-		(void) columns_last(keys_sql, relation, false, low, high, &keys.last);
+		(void) columns_last(keys_find(relation), false, low, high, &keys.last);
 		keys.owner = owner;
 		keys.low = low;
 		keys.high = high;
@@ -297,7 +359,7 @@ pool_skip(Oid relation, const P2pSequence *pool, int64 *from)
 											 : PG_INT32_MAX;
 	int64 last = 0;
 	int64 next;
-	bool is_known = columns_last(users_sql, relation, false, low, high, &last) > 0;
+	bool is_known = columns_last(users_find(relation), false, low, high, &last) > 0;
 
 	if (!is_known)
 		last = keys_last(relation, low, high);
