@@ -56,6 +56,7 @@
 #include "support/settings.h"
 #include "tables/local_extensions.h"
 #include "tables/replicated.h"
+#include "tables/tables.h"
 #include "tables/subscribed.h"
 #include "transfer/dump.h"
 
@@ -550,23 +551,22 @@ check_triggers(Preflight *p)
 		"trigger is needed only where a client writes the row.");
 }
 
-/* Return the replicated tables that have a generated column, or an index with an expression. */
+/*
+ * Return the replicated tables that have a generated column, or an index with an expression. This
+ * does not join the view tables: a new node has no statistics, and would compare each pair of rows.
+ */
 static List *
 tables_with_expressions(void)
 {
-	MemoryContext context = CurrentMemoryContext;
-	List *tables;
-	RpCatalog catalog;
+	List *tables = rp_catalog_oids("SELECT relid FROM " RP_EXPRESSIONS " e"
+								   " GROUP BY relid ORDER BY relid::regclass::text");
+	ListCell *cell;
 
-	rp_catalog_open(&catalog);
-	tables =
-		rp_column_oids(rp_catalog_run("SELECT relation::oid FROM replp2p.tables WHERE replicated"
-									  " AND relation::oid IN (SELECT relid FROM " RP_EXPRESSIONS
-									  " e)"
-									  " ORDER BY relation::text",
-									  SPI_OK_SELECT, NULL, 0),
-					   context);
-	rp_catalog_close(&catalog);
+	foreach(cell, tables)
+	{
+		if (!rp_table_is_replicated(lfirst_oid(cell)))
+			tables = foreach_delete_current(tables, cell);
+	}
 	return tables;
 }
 
