@@ -244,18 +244,6 @@ table_pass(Work *work, RpOther *sponsor, RpRangesVisit visit)
 	return differing;
 }
 
-/* Record for stat_join how many rows were different. In a write. */
-static void
-rows_record(const Work *work)
-{
-	RpArg args[] = {rp_arg_oid(work->relid), rp_arg_int8((int64) work->rows)};
-
-	(void) rp_catalog_execute(
-		"UPDATE replp2p.join_pieces SET rows = CASE WHEN first_block = 0 THEN $2 ELSE 0 END"
-		" WHERE relation = $1",
-		SPI_OK_UPDATE, args, lengthof(args));
-}
-
 /* Make one table equal by its keys, or as a whole, and save its unsent writes. */
 static void
 rows_replace(const RpSince *since, Work *work)
@@ -292,9 +280,7 @@ table_copy(const RpSince *since)
 		ereport(LOG, errmsg(UINT64_FORMAT " rows of table \"%s.%s\" were different", work.rows,
 							table->schema, table->name));
 	RP_CRASH_POINT("join_before_differences");
-	rp_join_table_set_renewed(work.join, work.relid);
-	rows_record(&work);
-	rp_join_progress_load(work.join->node);
+	rp_join_table_count(work.join->node, table, (int64) work.rows);
 }
 
 /* A row whose text exceeds 1 GB can be neither compared nor saved. The join must not drop it. */
@@ -340,6 +326,7 @@ tables_copy(RpJoin *join, const List *tables)
 	MemoryContext old = MemoryContextSwitchTo(memory);
 	const ListCell *cell;
 
+	rp_join_progress_load(join->node);
 	foreach(cell, tables)
 	{
 		RpSince since = rp_since_of(join, base, changed, lfirst(cell));
@@ -350,6 +337,7 @@ tables_copy(RpJoin *join, const List *tables)
 		MemoryContextReset(memory);
 	}
 	MemoryContextSwitchTo(old);
+	rp_join_plan_set_done(join);
 	rp_unsent_decide(base, changed != NULL && base->is_exact);
 }
 

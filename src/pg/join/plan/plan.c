@@ -42,6 +42,7 @@
 #include "membership/join_undo.h"
 #include "node/subjects/join_progress.h"
 #include "query/catalog.h"
+#include "support/pinned_settings.h"
 #include "tables/excluded.h"
 #include "transfer/list_columns.h"
 
@@ -369,16 +370,19 @@ rp_join_steps_fit(const List *statements)
 bool
 rp_join_piece_take(RpJoin *join, RpJoinPiece *piece)
 {
-	RpArg args[] = {rp_arg_bytes(join->donor_name ? &join->donor_id : NULL, P2P_ID_SIZE)};
+	RpArg args[] = {rp_arg_bytes(join->donor_name ? &join->donor_id : NULL, P2P_ID_SIZE),
+					rp_arg_int4(piece->number)};
 	RpCatalog catalog;
 	bool taken;
 
 	Assert(rp_join_is_writing());
 	rp_catalog_open(&catalog);
+	/* without statistics, the planner would read and sort all pieces to find the first */
+	rp_setting_override("enable_sort", "off");
 	taken = rp_catalog_run(
 				"SELECT piece, relation, first_block, end_block, bytes FROM replp2p.join_pieces p"
 				/* for a join, the planner would expect few rows, and compare each pair */
-				" WHERE copied_from IS NULL AND $1 IS NOT DISTINCT FROM"
+				" WHERE piece > $2 AND copied_from IS NULL AND $1 IS NOT DISTINCT FROM"
 				"  (SELECT donor_id FROM replp2p.join_tables t WHERE t.relation = p.relation)"
 				" ORDER BY piece LIMIT 1 FOR UPDATE OF p SKIP LOCKED",
 				SPI_OK_SELECT, args, lengthof(args)) > 0;
@@ -478,6 +482,33 @@ rp_join_table_set_renewed(RpJoin *join, Oid relation)
 	rp_catalog_execute(
 		"UPDATE replp2p.join_pieces SET copied_from = $2, copied_xmin = $3 WHERE relation = $1",
 		SPI_OK_UPDATE, args, lengthof(args));
+}
+
+void
+rp_join_table_count(RpNode *node, const RpJoinTable *table, int64 rows)
+{
+	RpJoinProgress *state = node->join;
+
+	LWLockAcquire(&state->lock, LW_EXCLUSIVE);
+	state->tables_processed++;
+	state->bytes_processed = Min(state->bytes_processed + table->bytes, state->bytes_total);
+	state->rows_processed += rows;
+	LWLockRelease(&state->lock);
+}
+
+/* Only the sum of the rows is ever read, so the first piece gets all. */
+void
+rp_join_plan_set_done(RpJoin *join)
+{
+	RpArg args[] = {rp_arg_text(join->seen), rp_arg_int8((int64) join->seen_xmin),
+					rp_arg_int8(join->node->join->rows_processed)};
+
+	Assert(rp_join_is_writing());
+	rp_catalog_execute("UPDATE replp2p.join_pieces SET copied_from = $1, copied_xmin = $2,"
+					   " rows = CASE piece WHEN (SELECT min(piece) FROM replp2p.join_pieces)"
+					   " THEN $3::bigint ELSE 0 END",
+					   SPI_OK_UPDATE, args, lengthof(args));
+	rp_join_progress_load(join->node);
 }
 
 List *

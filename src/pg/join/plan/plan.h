@@ -144,9 +144,10 @@ void rp_join_step_set_done(const char *statement);
 bool rp_join_steps_fit(const List *statements);
 
 /*
- * Find and lock a piece that is still to be copied from the donor of `join`, and describe it in
- * *piece. Pieces that other processes have locked are skipped. Returns false if there is none. Call
- * this between rp_join_write_begin() and rp_join_write_commit().
+ * Find and lock the next piece after piece->number that is still to be copied from the donor of
+ * `join`, and describe it in *piece. Begin with number 0. Pieces that other processes have locked
+ * are skipped. Returns false if there is none. Call this between rp_join_write_begin() and
+ * rp_join_write_commit().
  */
 bool rp_join_piece_take(RpJoin *join, RpJoinPiece *piece);
 
@@ -167,6 +168,14 @@ int64 rp_join_pieces_left(void);
  * rp_join_write_begin() and rp_join_write_commit().
  */
 void rp_join_progress_load(RpNode *node);
+
+/*
+ * A join that copies all tables in one transaction calls rp_join_progress_load() once, and then
+ * adds each table to stat_join with this function. rows: how many were different.
+ */
+void rp_join_table_count(RpNode *node, const RpJoinTable *table, int64 rows);
+/* After the last of these tables, record in the plan that all pieces are copied. */
+void rp_join_plan_set_done(RpJoin *join);
 
 /*
  * Return the tables that have pieces from an earlier snapshot than the current one, as a list of

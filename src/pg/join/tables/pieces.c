@@ -63,28 +63,27 @@
 static BackgroundWorkerHandle *copiers[RP_JOIN_WORKERS_LIMIT];
 static int ncopiers;
 
-/* Copy one piece. Returns false if none is free. */
+/* Copy the next piece after *piece, and describe it there. Returns false if none is free. */
 static bool
-piece_copy(RpJoin *join)
+piece_copy(RpJoin *join, RpJoinPiece *piece)
 {
-	RpJoinPiece piece;
 	bool taken;
 
 	rp_join_write_begin(join);
-	taken = rp_join_piece_take(join, &piece);
+	taken = rp_join_piece_take(join, piece);
 	if (taken)
 	{
-		Relation rel = table_open(piece.relation, RowExclusiveLock);
+		Relation rel = table_open(piece->relation, RowExclusiveLock);
 		P2pCopy *copy = palloc(sizeof(P2pCopy));
 		int64 rows;
 
 		rp_join_request(copy, P2P_COPY_ROWS, rel);
-		copy->first_block = (uint64) piece.first_block;
-		copy->end_block = piece.end_block < 0 ? P2P_COPY_TO_END : (uint64) piece.end_block;
+		copy->first_block = (uint64) piece->first_block;
+		copy->end_block = piece->end_block < 0 ? P2P_COPY_TO_END : (uint64) piece->end_block;
 		rows = rp_join_copy_rows(join, copy, rel);
 		table_close(rel, NoLock);
-		rp_join_piece_set_done(join, &piece, rows);
-		if (piece.bytes >= DURABLE_BYTES)
+		rp_join_piece_set_done(join, piece, rows);
+		if (piece->bytes >= DURABLE_BYTES)
 			ForceSyncCommit();
 		RP_CRASH_POINT("join_before_piece");
 	}
@@ -95,7 +94,7 @@ piece_copy(RpJoin *join)
 		if (join->donor_name != NULL)
 			RP_CRASH_POINT("join_after_other_piece");
 		LWLockAcquire(&join->node->join->lock, LW_EXCLUSIVE);
-		join->node->join->bytes_processed += piece.bytes;
+		join->node->join->bytes_processed += piece->bytes;
 		LWLockRelease(&join->node->join->lock);
 	}
 	return taken;
@@ -113,19 +112,20 @@ leader_is_running(RpJoin *join)
 	return there;
 }
 
-/* Copy pieces until none is free. */
+/* Pass over the pieces once, and copy those that are free. */
 static void
 pieces_copy(RpJoin *join)
 {
 	MemoryContext context =
 		AllocSetContextCreate(join->memory, "replp2p join piece", ALLOCSET_DEFAULT_SIZES);
+	RpJoinPiece piece = {0};
 	bool taken = true;
 
 	while (taken && leader_is_running(join))
 	{
 		rp_worker_check(join->node, RP_WORKER_JOIN);
 		MemoryContextSwitchTo(context);
-		taken = piece_copy(join);
+		taken = piece_copy(join, &piece);
 		MemoryContextSwitchTo(join->memory);
 		MemoryContextReset(context);
 	}
