@@ -109,6 +109,7 @@ CREATE TABLE replp2p.join_pieces (
 	copied_xmin bigint,						-- of that
 	rows bigint
 );
+CREATE INDEX ON replp2p.join_pieces (relation);
 
 -- Hashes of the schema, and of statements that made indexes.
 CREATE TABLE replp2p.join_steps (
@@ -275,6 +276,9 @@ CREATE TABLE replp2p.table_changes (
 		WHEN change IN ('t', 'k', 'f') THEN value IS NOT NULL AND array_position(value::text[], NULL) IS NULL
 		END)
 );
+-- A comparison or a copy looks for the changes of each table, and one command can alter thousands.
+CREATE INDEX ON replp2p.table_changes (relation);
+CREATE INDEX ON replp2p.table_changes (table_name);
 
 -- Constraints that a schema change has set, and that older rows may violate.
 CREATE TABLE replp2p.relaxed_constraints (
