@@ -97,6 +97,13 @@ rp_walk_add(RpWalk *walk, Oid class_id, Oid object_id)
 	return !found;
 }
 
+bool
+rp_walk_has(const RpWalk *walk, Oid class_id, Oid object_id)
+{
+	return walk->seen != NULL && hash_search(walk->seen, &(ObjectAddress) {class_id, object_id, 0},
+											 HASH_FIND, NULL) != NULL;
+}
+
 const ObjectAddress *
 rp_walk_next(RpWalk *walk)
 {

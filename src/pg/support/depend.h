@@ -43,6 +43,8 @@ typedef struct RpWalk
 
 /* Add an object to those that wait. Returns false if it was added before, or has no OID. */
 bool rp_walk_add(RpWalk *walk, Oid class_id, Oid object_id);
+/* Return whether an object was added. */
+bool rp_walk_has(const RpWalk *walk, Oid class_id, Oid object_id);
 /* Return an object that waits, or NULL. */
 const ObjectAddress *rp_walk_next(RpWalk *walk);
 /* Free the memory of a search. */

@@ -462,32 +462,29 @@ typedef struct Rewrite
 
 void (*rp_keyindex_rewrites_load)(void) = NULL;
 
-static Rewrite *rewrites = NULL;
-static size_t nrewrites = 0;
-static size_t max_rewrites = 0;
+static HTAB *rewrites = NULL; /* Rewrite */
 
 void
 rp_keyindex_rewrite_note(Oid table, TransactionId xid)
 {
-	rewrites = array_extend(rewrites, nrewrites, &max_rewrites, sizeof(Rewrite));
-	rewrites[nrewrites++] = (Rewrite) {table, xid};
+	if (rewrites == NULL)
+		rewrites = rp_hash_make("replp2p rewrites", TopMemoryContext, 16, sizeof(Rewrite),
+								sizeof(Rewrite));
+	(void) hash_search(rewrites, &(Rewrite) {table, xid}, HASH_ENTER, NULL);
 }
 
 void
 rp_keyindex_rewrites_forget(void)
 {
-	nrewrites = 0;
+	hash_destroy(rewrites);
+	rewrites = NULL;
 }
 
 bool
 rp_keyindex_is_rewritten(Oid table, TransactionId xid)
 {
-	for (size_t i = 0; i < nrewrites; i++)
-	{
-		if (rewrites[i].table == table && rewrites[i].xid == xid)
-			return true;
-	}
-	return false;
+	return rewrites != NULL &&
+		   hash_search(rewrites, &(Rewrite) {table, xid}, HASH_FIND, NULL) != NULL;
 }
 
 /* The search of rp_keyindex_wrote(). */

@@ -63,13 +63,24 @@
 #define VALUE_FOLLOWS "follows" /* each has its own, which is sent */
 #define VALUE_UNKNOWN "unknown" /* each would have its own, but there were none */
 
+/* What the node that ran a command first has sent about an added column: see value_send(). */
+typedef struct Given
+{
+	const char *schema;
+	const char *table;
+	const char *column;
+	const char *state;
+	char *value;
+} Given;
+
 /* What one command has done. */
 typedef struct Note
 {
 	RpNode *node;
 	const RpTableCommand *command;
 	const RpSlotVersion *made;
-	const Datum *given;
+	const Given *given; /* sorted; NULL if this node runs the command first */
+	size_t ngiven;
 	ArrayBuildState *values;
 	List *reshaped; /* RpReshaped */
 	List *volatile_columns;
@@ -90,6 +101,7 @@ static void names_follow(Note *note);
 static void column_added(Note *note, const RpColumn *column, bool keeps_key, bool is_rewritten);
 static void values_follow(Note *note, const RpColumn *column);
 static void value_send(Note *note, const RpColumn *column, const char *state, const char *value);
+static void given_read(Note *note, Datum array);
 static const char *value_given(const Note *note, const RpColumn *column, char **value);
 static void table_dropped(Note *note, const RpColumn *old);
 static void change_insert(Note *note, char change, const RpColumn *column, const char *new_name,
@@ -121,9 +133,11 @@ Datum
 rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotVersion *made,
 					  const Datum *given, List **volatile_columns)
 {
-	Note note = {node, command, made, given};
+	Note note = {node, command, made};
 	RpReshaped *relabelled = rp_relabelled(command);
 
+	if (given != NULL)
+		given_read(&note, *given);
 	note.values = initArrayResult(TEXTOID, CurrentMemoryContext, false);
 	note.reshaped = relabelled != NULL ? list_make1(relabelled) : NIL;
 	if (command->relations != NIL || command->schemas != NIL)
@@ -470,6 +484,42 @@ value_send(Note *note, const RpColumn *column, const char *state, const char *va
 							value == NULL, TEXTOID, CurrentMemoryContext);
 }
 
+static int
+given_compare(const void *a, const void *b)
+{
+	const Given *left = a;
+	const Given *right = b;
+	int order = strcmp(left->table, right->table);
+
+	if (order == 0)
+		order = strcmp(left->schema, right->schema);
+	return order != 0 ? order : strcmp(left->column, right->column);
+}
+
+/* Read and sort the values that another node has sent. There is one for each partition. */
+static void
+given_read(Note *note, Datum array)
+{
+	Given *given;
+	Datum *texts;
+	bool *nulls;
+	int n;
+
+	deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &texts, &nulls,
+					  &n);
+	note->given = given = palloc_array(Given, n / 5 + 1);
+	for (int i = 0; i + 4 < n; i += 5)
+	{
+		if (nulls[i] || nulls[i + 1] || nulls[i + 2] || nulls[i + 3])
+			continue;
+		given[note->ngiven++] =
+			(Given) {TextDatumGetCString(texts[i]), TextDatumGetCString(texts[i + 1]),
+					 TextDatumGetCString(texts[i + 2]), TextDatumGetCString(texts[i + 3]),
+					 nulls[i + 4] ? NULL : TextDatumGetCString(texts[i + 4])};
+	}
+	qsort(given, note->ngiven, sizeof(Given), given_compare);
+}
+
 /*
  * Find the value of an added column among those that another node has sent. Return its state, or
  * NULL.
@@ -477,25 +527,15 @@ value_send(Note *note, const RpColumn *column, const char *state, const char *va
 static const char *
 value_given(const Note *note, const RpColumn *column, char **value)
 {
-	Datum *texts;
-	bool *nulls;
-	int n;
+	Given key = {column->schema, column->table, column->name};
+	const Given *found =
+		note->given != NULL ? bsearch(&key, note->given, note->ngiven, sizeof(Given), given_compare)
+							: NULL;
 
-	if (note->given == NULL)
+	if (found == NULL)
 		return NULL;
-	deconstruct_array(DatumGetArrayTypeP(*note->given), TEXTOID, -1, false, TYPALIGN_INT, &texts,
-					  &nulls, &n);
-	for (int i = 0; i + 4 < n; i += 5)
-	{
-		if (nulls[i] || nulls[i + 1] || nulls[i + 2] || nulls[i + 3] ||
-			strcmp(TextDatumGetCString(texts[i]), column->schema) != 0 ||
-			strcmp(TextDatumGetCString(texts[i + 1]), column->table) != 0 ||
-			strcmp(TextDatumGetCString(texts[i + 2]), column->name) != 0)
-			continue;
-		*value = nulls[i + 4] ? NULL : TextDatumGetCString(texts[i + 4]);
-		return TextDatumGetCString(texts[i + 3]);
-	}
-	return NULL;
+	*value = found->value;
+	return found->state;
 }
 
 static void

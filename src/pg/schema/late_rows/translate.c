@@ -53,6 +53,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "storage/lmgr.h"
 #include "utils/array.h"
@@ -73,6 +74,8 @@
 #include "schema/late_rows/translate.h"
 #include "schema/late_rows/translation.h"
 #include "server/callbacks.h"
+#include "support/depend.h"
+#include "support/hash_table.h"
 #include "support/monotonic.h"
 #include "support/texts.h"
 #include "tables/excluded.h"
@@ -99,11 +102,21 @@ typedef struct Change
 	bool indexed;      /* the key index has the versions of its table: rewrites_index() */
 } Change;
 
+/* An entry of tables_changed. */
+typedef struct TableChanges
+{
+	Oid relation;
+	List *changes; /* Change *, the earliest first */
+} TableChanges;
+
 static Oid changes_table = InvalidOid;
 static bool stale = true;           /* the table may have changed since it was read */
 static MemoryContext memory = NULL; /* of the changes */
 static Change *changes = NULL;
 static int nchanges = 0;
+/* One command can change thousands of partitions, so nothing searches all changes for one table. */
+static HTAB *tables_changed = NULL; /* TableChanges */
+static List *renames = NIL;         /* Change *: of tables that were renamed or dropped */
 /*
  * The applied vector at the time when all schema changes were stable. They are forgotten once this
  * vector is stable.
@@ -117,8 +130,9 @@ static bool keys_known = true; /* displaced rows have the hashes of their presen
 
 static void changes_load(void);
 static void dropped_void(int drop);
-static void reloaded_void(int reload);
-static void former_key_note(int position);
+static void tables_group(int n);
+static const List *changes_of(Oid relation);
+static void former_key_note(const Change *key);
 static void keys_follow(void);
 static void rewrites_index(void);
 static bool rewritten_visit(const RpPassItem *item, void *tables);
@@ -168,6 +182,7 @@ changes_load(void)
 {
 	int64 *indexed = palloc_array(int64, nchanges + 1);
 	int nindexed = 0;
+	int k = 0;
 	RpCatalog catalog;
 	uint64 n;
 
@@ -187,6 +202,8 @@ changes_load(void)
 	changes_table = rp_catalog_table("table_changes");
 	stale = false;
 	nchanges = 0;
+	tables_changed = NULL;
+	renames = NIL;
 	MemoryContextReset(memory);
 	n = rp_catalog_run(
 		"SELECT relation::oid, change, schema_name, table_name, column_name, new_name, value,"
@@ -215,8 +232,9 @@ changes_load(void)
 		change->xid = (TransactionId) DatumGetInt64(rp_column(i, 12));
 		change->seq_is_news = change->seq == 0;
 		change->position = DatumGetInt64(rp_column(i, 13));
-		for (int k = 0; k < nindexed; k++)
-			change->indexed |= indexed[k] == change->position;
+		while (k < nindexed && indexed[k] < change->position)
+			k++;
+		change->indexed = k < nindexed && indexed[k] == change->position;
 		slot = rp_member_by_origin(rp_this_node(), &origin);
 		if (slot < 0)
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
@@ -225,9 +243,8 @@ changes_load(void)
 		change->slot = (uint16) slot;
 		if (change->what.kind == RP_TABLE_DROPPED && value != NULL)
 			dropped_void((int) i);
-		if (change->what.kind == RP_TABLE_RELOADED)
-			reloaded_void((int) i);
 	}
+	tables_group((int) n);
 	nchanges = (int) n;
 	rp_catalog_close(&catalog);
 	has_forget_at = false;
@@ -240,7 +257,7 @@ changes_load(void)
 		if (!needs_versions(&changes[i]))
 			continue;
 		if (changes[i].what.kind == RP_TABLE_KEY)
-			former_key_note(i);
+			former_key_note(&changes[i]);
 		else
 			rp_keyindex_rewrite_note(changes[i].relation, changes[i].xid);
 		rewrites_known &= changes[i].indexed;
@@ -276,34 +293,74 @@ dropped_void(int drop)
 
 /* After a reload, no row is found by a former key, and all rows have the same version. */
 static void
-reloaded_void(int reload)
+reloaded_void(const List *earlier)
 {
-	for (int i = 0; i < reload; i++)
+	const ListCell *cell;
+
+	foreach(cell, earlier)
 	{
-		if (changes[i].relation == changes[reload].relation && needs_versions(&changes[i]))
-			changes[i].what.kind = '\0';
+		Change *change = lfirst(cell);
+
+		if (needs_versions(change))
+			change->what.kind = '\0';
 	}
+}
+
+/* Fill tables_changed and renames from the first n changes. */
+static void
+tables_group(int n)
+{
+	MemoryContext old = MemoryContextSwitchTo(memory);
+
+	if (n > 0)
+		tables_changed =
+			rp_hash_make("replp2p changed tables", memory, n, sizeof(Oid), sizeof(TableChanges));
+	for (Change *change = changes; change < changes + n; change++)
+	{
+		bool found;
+		TableChanges *table = hash_search(tables_changed, &change->relation, HASH_ENTER, &found);
+
+		table->changes = lappend(found ? table->changes : NIL, change);
+		if (change->what.kind == RP_TABLE_RELOADED)
+			reloaded_void(table->changes);
+		if (change->what.kind == RP_TABLE_RENAMED || change->what.kind == RP_TABLE_DROPPED)
+			renames = lappend(renames, change);
+	}
+	MemoryContextSwitchTo(old);
+}
+
+/* Return the changes of one table: Change *, the earliest first. */
+static const List *
+changes_of(Oid relation)
+{
+	const TableChanges *table = tables_changed != NULL && OidIsValid(relation)
+									? hash_search(tables_changed, &relation, HASH_FIND, NULL)
+									: NULL;
+
+	return table != NULL ? table->changes : NIL;
 }
 
 /* Note the former key of a table, with the present names of its columns. */
 static void
-former_key_note(int position)
+former_key_note(const Change *key)
 {
-	const Change *key = &changes[position];
 	List *columns = NIL;
 	ListCell *cell;
 
 	foreach(cell, rp_texts_split(key->what.value))
 	{
 		const char *name = lfirst(cell);
+		const ListCell *other;
 
-		for (int i = position + 1; i < nchanges; i++)
+		foreach(other, changes_of(key->relation))
 		{
-			if (changes[i].relation != key->relation || strcmp(changes[i].what.column, name) != 0)
+			const Change *change = lfirst(other);
+
+			if (change <= key || strcmp(change->what.column, name) != 0)
 				continue;
-			if (changes[i].what.kind == RP_COLUMN_RENAMED)
-				name = changes[i].what.new_name;
-			else if (changes[i].what.kind == RP_COLUMN_DROPPED)
+			if (change->what.kind == RP_COLUMN_RENAMED)
+				name = change->what.new_name;
+			else if (change->what.kind == RP_COLUMN_DROPPED)
 				name = "";
 		}
 		columns = lappend(columns, unconstify(char *, name));
@@ -340,13 +397,13 @@ rewrites_index(void)
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p rewritten tables",
 							  ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory_here);
-	List *tables = NIL;
+	RpWalk tables = {0};
 	bool complete = true;
 
 	for (int i = 0; i < nchanges; i++)
 	{
 		if (needs_versions(&changes[i]) && !changes[i].indexed)
-			tables = list_append_unique_oid(tables, changes[i].relation);
+			(void) rp_walk_add(&tables, RelationRelationId, changes[i].relation);
 	}
 	rp_barrier(node, 0); /* local transactions that have written to the table before */
 	for (int slot = 0; slot < node->nmembers; slot++)
@@ -360,13 +417,13 @@ rewrites_index(void)
 								  : node->progress->origins[slot].applied_seq;
 		LWLockRelease(&node->progress->lock);
 		if (oldest > 0 && applied > after_seq)
-			(void) rp_log_pass(node, slot, after_seq, applied, rewritten_visit, tables);
+			(void) rp_log_pass(node, slot, after_seq, applied, rewritten_visit, &tables);
 	}
 	for (int i = 0; i < nchanges; i++)
 	{
 		/* the pass can have loaded further changes */
 		changes[i].indexed |= needs_versions(&changes[i]) &&
-							  list_member_oid(tables, changes[i].relation) &&
+							  rp_walk_has(&tables, RelationRelationId, changes[i].relation) &&
 							  !TransactionIdIsCurrentTransactionId(changes[i].xid);
 		complete &= !needs_versions(&changes[i]) || changes[i].indexed;
 	}
@@ -376,12 +433,13 @@ rewrites_index(void)
 	MemoryContextDelete(memory_here);
 }
 
-/* Index one item if its table is in a list of oids. */
+/* Index one item if its table is in an RpWalk. */
 static bool
 rewritten_visit(const RpPassItem *item, void *tables)
 {
 	/* apply may have skipped a TRUNCATE (tables/excluded.h) */
-	if (item->tag == P2P_TAG_TRUNCATE || list_member_oid(tables, rp_pass_relid(item->table)))
+	if (item->tag == P2P_TAG_TRUNCATE ||
+		rp_walk_has(tables, RelationRelationId, rp_pass_relid(item->table)))
 		rp_keyindex_visit(item, PG_UINT64_MAX);
 	return true;
 }
@@ -559,7 +617,7 @@ rp_translate_map_to(const RpRelationMap *map, Oid partition, const RpSlotVersion
 	do
 	{
 		const RpTranslation *changed = translation_make(&map->remote, version, deps);
-		RpTranslation *now = rp_translation_begin(&map->remote, 0);
+		RpTranslation *now = rp_translation_begin(&map->remote);
 
 		if (changed != NULL)
 			*now = *changed;
@@ -580,7 +638,8 @@ translation_make(const P2pRelation *described, const RpSlotVersion *version, con
 {
 	RpTranslation *now;
 	RpTranslation *read = NULL; /* as the last USING has seen the table */
-	Oid relation;
+	const List *own;
+	const ListCell *cell;
 	bool changed;
 
 	if (stale)
@@ -589,17 +648,18 @@ translation_make(const P2pRelation *described, const RpSlotVersion *version, con
 		keys_follow();
 	if (nchanges == 0 || strcmp(described->schema, RP_SCHEMA) == 0)
 		return NULL;
-	now = rp_translation_begin(described, nchanges);
-	relation = table_now(now, version, deps);
+	now = rp_translation_begin(described);
+	own = changes_of(table_now(now, version, deps));
 	if (now->name[0] == '\0')
 		return now;
 	changed =
 		strcmp(now->schema, described->schema) != 0 || strcmp(now->name, described->name) != 0;
-	for (int i = 0; i < nchanges; i++)
+	foreach(cell, own)
 	{
-		if (changes[i].relation == relation && OidIsValid(relation) &&
-			!is_seen(&changes[i], version, deps))
-			changed |= rp_translation_follow(now, &read, described, &changes[i].what);
+		Change *change = lfirst(cell);
+
+		if (!is_seen(change, version, deps))
+			changed |= rp_translation_follow(now, &read, described, &change->what);
 	}
 	if (!changed)
 		return NULL;
@@ -614,12 +674,13 @@ translation_make(const P2pRelation *described, const RpSlotVersion *version, con
 static Oid
 table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *deps)
 {
-	for (int i = 0; i < nchanges; i++)
-	{
-		Change *change = &changes[i];
+	const ListCell *cell;
 
-		if ((change->what.kind != RP_TABLE_RENAMED && change->what.kind != RP_TABLE_DROPPED) ||
-			strcmp(change->what.schema, now->schema) != 0 ||
+	foreach(cell, renames)
+	{
+		Change *change = lfirst(cell);
+
+		if (strcmp(change->what.schema, now->schema) != 0 ||
 			strcmp(change->what.table, now->name) != 0 || is_seen(change, version, deps))
 			continue;
 		if (change->what.kind == RP_TABLE_RENAMED)
@@ -645,12 +706,15 @@ bool
 rp_translate_has_missed(Oid relation, char kind, const RpSlotVersion *version,
 						const P2pVector *deps)
 {
+	const ListCell *cell;
+
 	if (stale)
 		changes_load();
-	for (int i = 0; i < nchanges; i++)
+	foreach(cell, changes_of(relation))
 	{
-		if (changes[i].relation == relation && changes[i].what.kind == kind &&
-			!is_seen(&changes[i], version, deps))
+		Change *change = lfirst(cell);
+
+		if (change->what.kind == kind && !is_seen(change, version, deps))
 			return true;
 	}
 	return false;
@@ -675,17 +739,19 @@ bool
 rp_translate_may_be_null(Oid relation, const char *column, const RpSlotVersion *version,
 						 const P2pVector *deps)
 {
+	const List *own;
+
 	if (stale)
 		changes_load();
-	for (int i = nchanges - 1; i >= 0; i--)
+	own = changes_of(relation);
+	for (int i = list_length(own) - 1; i >= 0; i--)
 	{
-		if (changes[i].relation != relation)
-			continue;
-		if (changes[i].what.kind == RP_COLUMN_RENAMED &&
-			strcmp(changes[i].what.new_name, column) == 0)
-			column = changes[i].what.column;
-		if (changes[i].what.kind == RP_COLUMN_REQUIRED &&
-			strcmp(changes[i].what.column, column) == 0 && !is_seen(&changes[i], version, deps))
+		Change *change = list_nth(own, i);
+
+		if (change->what.kind == RP_COLUMN_RENAMED && strcmp(change->what.new_name, column) == 0)
+			column = change->what.column;
+		if (change->what.kind == RP_COLUMN_REQUIRED && strcmp(change->what.column, column) == 0 &&
+			!is_seen(change, version, deps))
 			return true;
 	}
 	return false;

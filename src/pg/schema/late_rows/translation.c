@@ -20,7 +20,7 @@
 #define MAX_SOURCES_SIZE (64 * 1024)
 
 RpTranslation *
-rp_translation_begin(const P2pRelation *described, int nchanges)
+rp_translation_begin(const P2pRelation *described)
 {
 	RpTranslation *now = palloc0_object(RpTranslation);
 
@@ -29,7 +29,7 @@ rp_translation_begin(const P2pRelation *described, int nchanges)
 	strlcpy(now->owner, described->owner, P2P_NAME_SIZE);
 	now->columns = palloc0((Size) P2P_NAME_SIZE * Max(described->ncolumns, 1));
 	now->retyped = palloc0_array(List *, Max(described->ncolumns, 1));
-	now->fills = palloc0_array(RpFill, Max(nchanges, 1));
+	now->fills = palloc0_object(RpFill);
 	for (uint32 i = 0; i < described->ncolumns; i++)
 		strlcpy(now->columns[i], described->columns[i].name, P2P_NAME_SIZE);
 	return now;
@@ -161,9 +161,10 @@ column_apply(RpTranslation *now, uint32 ncolumns, const RpTableChange *change)
 		case RP_COLUMN_ADDED:
 			if (column != NULL || fill != NULL)
 				return false; /* both nodes have added it, each for itself */
+			now->fills = repalloc(now->fills, sizeof(RpFill) * (now->nfills + 1));
 			fill = &now->fills[now->nfills++];
+			memset(fill, 0, sizeof(RpFill));
 			strlcpy(fill->column, change->column, P2P_NAME_SIZE);
-			fill->retyped = NIL; /* the entry may have been another column's */
 			fill->known = change->known;
 			fill->follows = !change->known && change->value != NULL;
 			fill->value = change->known && change->value ? pstrdup(change->value) : NULL;

@@ -24,11 +24,8 @@ typedef struct RpTableChange
 	bool known;  /* false if the value of an added column is not known */
 } RpTableChange;
 
-/*
- * Return a new translation that maps the described table and its columns to their own names. It has
- * room for nchanges calls of rp_translation_follow().
- */
-RpTranslation *rp_translation_begin(const P2pRelation *described, int nchanges);
+/* Return a new translation that maps the described table and its columns to their own names. */
+RpTranslation *rp_translation_begin(const P2pRelation *described);
 
 /*
  * Apply one table change to the translation `now`, and return whether that made a difference. *read
