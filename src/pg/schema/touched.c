@@ -43,6 +43,8 @@
 #include "schema/temporary.h"
 #include "schema/touched.h"
 #include "support/depend.h"
+#include "support/hash_table.h"
+#include "support/texts.h"
 #include "tables/excluded.h"
 
 /* Where an object exists. */
@@ -55,11 +57,26 @@ typedef enum Place
 	EVERYWHERE
 } Place;
 
+/* An entry of RpTouched.listed. One command can touch thousands of partitions. */
+typedef struct Listed
+{
+	int32 list; /* IN_* */
+	ObjectAddress object;
+} Listed;
+
+enum
+{
+	IN_OBJECTS,
+	IN_RELATIONS
+};
+
 static RpTouched *watched = NULL; /* where to note what is touched now */
 
 static void object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *object,
 					   void *arg);
-static bool is_new(const RpTouched *touched, const ObjectAddress *object);
+static bool is_listed(RpTouched *touched, int32 list, const ObjectAddress *object,
+					  HASHACTION action);
+static void relation_list(RpTouched *touched, Oid relation);
 static void relation_add(RpTouched *touched, Oid relation, const Node *statement);
 static void granted_add(RpTouched *touched, const GrantStmt *statement);
 static void named_add(RpTouched *touched, ObjectType type, Node *name);
@@ -72,7 +89,7 @@ static Place place_of_relation(Oid relation);
 static bool is_part_of_relation(const ObjectAddress *object);
 static bool has_identity(const ObjectAddress *object);
 static void name_add(RpTouched *touched, const ObjectAddress *object);
-static List *append_new(List *list, char *text);
+static List *distinct_texts(const List *texts);
 
 void
 rp_touched_begin(RpTouched *touched, Node *statement)
@@ -124,7 +141,7 @@ relation_add(RpTouched *touched, Oid relation, const Node *statement)
 	 */
 	touched->permanent |= relation < FirstNormalObjectId && rp_command_sets_metadata(statement);
 	place_count(touched, place_of_relation(relation));
-	touched->relations = list_append_unique_oid(touched->relations, relation);
+	relation_list(touched, relation);
 	if (IsA(statement, AlterTableStmt) && get_rel_relkind(relation) == RELKIND_RELATION &&
 		get_rel_persistence(relation) == RELPERSISTENCE_UNLOGGED)
 		touched->unlogged = relation;
@@ -316,7 +333,7 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 	ObjectAddress *copy;
 
 	if (object->classId == RelationRelationId)
-		touched->relations = list_append_unique_oid(touched->relations, object->objectId);
+		relation_list(touched, object->objectId);
 	if (object->classId == InheritsRelationId)
 		touched->inheriting = lappend_oid(touched->inheriting, object->objectId);
 	if (object->classId == NamespaceRelationId && access == OAT_POST_ALTER)
@@ -325,13 +342,12 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 	{
 		/* the table loses its key */
 		if (object->classId == RelationRelationId && get_index_isreplident(object->objectId))
-			touched->relations = list_append_unique_oid(touched->relations,
-														IndexGetRelation(object->objectId, false));
+			relation_list(touched, IndexGetRelation(object->objectId, false));
 		/*
 		 * the objects of an extension are dropped with it, and a table that ALTER TABLE made to
 		 * rewrite one
 		 */
-		if (is_of_extension(object) || is_new(touched, object))
+		if (is_of_extension(object) || is_listed(touched, IN_OBJECTS, object, HASH_FIND))
 			return;
 		/* it still exists; afterwards nobody can tell what it was */
 		touched->repeats |=
@@ -348,6 +364,7 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 	copy = palloc_object(ObjectAddress);
 	*copy = *object;
 	touched->objects = lappend(touched->objects, copy);
+	(void) is_listed(touched, IN_OBJECTS, object, HASH_ENTER);
 	if (access == OAT_POST_CREATE)
 		touched->created = lappend(touched->created, copy);
 	/* in this hook, the catalogs still show the former definition */
@@ -355,21 +372,25 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 		touched->replicated = lappend(touched->replicated, copy);
 }
 
-/* Return whether the command itself has created or altered the object. */
+/* Look an object up, enter it or remove it. Return whether the list had it before. */
 static bool
-is_new(const RpTouched *touched, const ObjectAddress *object)
+is_listed(RpTouched *touched, int32 list, const ObjectAddress *object, HASHACTION action)
 {
-	ListCell *cell;
+	bool found;
 
-	foreach(cell, touched->objects)
-	{
-		const ObjectAddress *other = lfirst(cell);
+	if (touched->listed == NULL)
+		touched->listed = rp_hash_make("replp2p touched objects", touched->memory, 16,
+									   sizeof(Listed), sizeof(Listed));
+	(void) hash_search(touched->listed, &(Listed) {list, *object}, action, &found);
+	return found;
+}
 
-		if (other->classId == object->classId && other->objectId == object->objectId &&
-			other->objectSubId == object->objectSubId)
-			return true;
-	}
-	return false;
+static void
+relation_list(RpTouched *touched, Oid relation)
+{
+	if (!is_listed(touched, IN_RELATIONS, &(ObjectAddress) {RelationRelationId, relation},
+				   HASH_ENTER))
+		touched->relations = lappend_oid(touched->relations, relation);
 }
 
 /*
@@ -399,6 +420,7 @@ rp_touched_finish(RpTouched *touched)
 		place_count(touched, place_of(object));
 		name_add(touched, object);
 		temporary_use_note(touched, object);
+		(void) is_listed(touched, IN_OBJECTS, object, HASH_REMOVE);
 		/* the server also creates indexes on the partitions of the table */
 		if (object->classId == RelationRelationId && touched->names_relation &&
 			(get_rel_relkind(object->objectId) == RELKIND_INDEX ||
@@ -406,6 +428,7 @@ rp_touched_finish(RpTouched *touched)
 			IndexGetRelation(object->objectId, true) == linitial_oid(touched->relations))
 			touched->index = get_rel_name(object->objectId);
 	}
+	touched->keys = distinct_texts(touched->keys);
 	touched->objects = NIL;
 	MemoryContextSwitchTo(old);
 }
@@ -607,20 +630,21 @@ name_add(RpTouched *touched, const ObjectAddress *object)
 
 	if (kind != '\0' && (place == EVERYWHERE || place == PART) && !rp_is_of_a_session(object) &&
 		has_identity(object) && (identity = identity_of(&whole)) != NULL)
-		touched->keys = append_new(touched->keys, psprintf("%c:%s", kind, identity));
+		touched->keys = lappend(touched->keys, psprintf("%c:%s", kind, identity));
 	MemoryContextSwitchTo(old);
 }
 
-/* Append a text unless the list has it. */
+/* Return each text of a list once. */
 static List *
-append_new(List *list, char *text)
+distinct_texts(const List *texts)
 {
-	ListCell *cell;
+	List *distinct = NIL;
+	const ListCell *cell;
 
-	foreach(cell, list)
+	foreach(cell, rp_texts_sorted(texts))
 	{
-		if (strcmp(lfirst(cell), text) == 0)
-			return list;
+		if (distinct == NIL || strcmp(llast(distinct), lfirst(cell)) != 0)
+			distinct = lappend(distinct, lfirst(cell));
 	}
-	return lappend(list, text);
+	return distinct;
 }

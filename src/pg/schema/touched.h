@@ -10,6 +10,7 @@
 #include "catalog/objectaccess.h"
 #include "catalog/objectaddress.h"
 #include "nodes/parsenodes.h"
+#include "utils/hsearch.h"
 
 /* The objects that one schema change has created, altered or dropped. */
 typedef struct RpTouched
@@ -41,6 +42,7 @@ typedef struct RpTouched
 	Oid unlogged;        /* the table of an ALTER TABLE, if it was unlogged before */
 	bool repeats;  /* the command created or dropped an object, so running it again would fail */
 	int naccesses; /* how often an object was created, altered or dropped */
+	HTAB *listed;  /* what objects and relations have; NULL at first */
 } RpTouched;
 
 /*
