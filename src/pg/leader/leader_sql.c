@@ -270,9 +270,11 @@ static void
 sequences_await(void)
 {
 	int64 until_us = after_leases(TIMEOUT_LEASES);
+	int left;
 
-	while (rp_led_wanted() != NIL && rp_monotonic_us() < until_us)
-		rp_pause(5 * LOOK_MS, RP_WAIT_ELECTION);
+	/* a look reads all sequences that are left, so the pause grows with their number */
+	while ((left = list_length(rp_led_wanted())) > 0 && rp_monotonic_us() < until_us)
+		rp_pause(5 * LOOK_MS + left / 4, RP_WAIT_ELECTION);
 }
 
 static RpNode *

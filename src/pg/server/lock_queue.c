@@ -86,6 +86,22 @@ rp_lock_wait_fail(pid_t pid, pid_t leader)
 	return waits_fail(leader, pid, InvalidOid);
 }
 
+List *
+rp_lock_upgraded_tables(void)
+{
+	LockData *all = GetLockStatusData();
+	List *tables = NIL;
+
+	for (const LockInstanceData *wait = all->locks; wait < all->locks + all->nelements; wait++)
+	{
+		if (wait->holdMask != 0 && is_behind_group(all, wait, MyProcPid))
+			tables = lappend_oid(tables, wait->locktag.locktag_field2);
+	}
+	pfree(all->locks);
+	pfree(all);
+	return tables;
+}
+
 bool
 rp_lock_upgrades_fail(Oid table)
 {

@@ -39,6 +39,8 @@
 
 /* The time between two looks at apply. It is shorter than apply waits for a lock. */
 #define LOOK_MS 50
+/* A step reads all closed tables, so the pause after it grows with their number. */
+#define TABLES_PER_MS 4
 /* Apply counts as stuck if it pauses for so long after an error. */
 #define STUCK_US (3 * USECS_PER_SEC / 2)
 /* The gate stays for so long without a closed table, because migrations come in series. */
@@ -82,7 +84,8 @@ rp_closure_gate_main(Datum dboid)
 	{
 		if (gate_step(node))
 			until_us = rp_monotonic_us() + LINGER_US;
-		(void) rp_sleep_on(&node->closure->changed_cv, RP_NO_DEADLINE, LOOK_MS, RP_WAIT_APPLIED);
+		(void) rp_sleep_on(&node->closure->changed_cv, RP_NO_DEADLINE,
+						   LOOK_MS + list_length(held) / TABLES_PER_MS, RP_WAIT_APPLIED);
 	}
 	proc_exit(0);
 }
@@ -220,14 +223,18 @@ rp_closure_gate_is_ready(RpNode *node)
 void
 rp_closure_gate_overtake(RpNode *node)
 {
+	const List *closed;
+	const List *upgraded;
 	const ListCell *cell;
 
 	if (pg_atomic_read_u32(&node->closure->are_none) != 0)
 		return;
-	foreach(cell, rp_closed_tables(RP_CLOSED_ELSEWHERE))
+	closed = rp_closed_tables(RP_CLOSED_ELSEWHERE);
+	upgraded = closed != NIL ? rp_lock_upgraded_tables() : NIL;
+	foreach(cell, closed)
 	{
 		/* at once, or else the writers would be back */
-		if (rp_lock_upgrades_fail(lfirst_oid(cell)))
+		if (list_member_oid(upgraded, lfirst_oid(cell)) && rp_lock_upgrades_fail(lfirst_oid(cell)))
 			LockRelationOid(lfirst_oid(cell), AccessExclusiveLock);
 	}
 }
