@@ -9,6 +9,7 @@
 #include "postgres_fe.h"
 
 #include "fe_utils/simple_list.h"
+#include "lib/stringinfo.h"
 
 #include "commands.h"
 #include "files.h"
@@ -69,25 +70,37 @@ traces_check(Session *database)
 			  " AND 'replp2p.conflict'::regtype <> ALL (proargtypes)");
 }
 
-/* Return the states of the sequences as JSON. One that can come to its CYCLE has no order. */
+/*
+ * Return the states of the sequences as JSON. One that can come to its CYCLE has no order. The time
+ * to plan a statement grows with the square of its subqueries, so each reads 100 sequences.
+ */
 static const char *
 states_read(Session *database, bool only_used)
 {
-	const char *queries = sql_list(
+	const PGresult *parts = sql_rows(
 		database,
-		"SELECT format('(SELECT to_json(s) FROM (SELECT %L AS name, last_value AS last,"
+		"SELECT string_agg(query, ', ') FROM (SELECT row_number() OVER () AS n,"
+		" format('(SELECT to_json(s) FROM (SELECT %L AS name, last_value AS last,"
 		"  is_called AS called FROM %1$s WHERE is_called OR last_value <> %s OR NOT %L) s)',"
-		"  seqrelid::regclass, seqstart, $1::bool)"
+		"  seqrelid::regclass, seqstart, $1::bool) AS query"
 		" FROM pg_sequence JOIN pg_class c ON c.oid = seqrelid WHERE relpersistence = 'p'"
 		" AND relnamespace::regnamespace::text <> 'replp2p'"
-		" AND (NOT seqcycle OR seqmax::numeric - seqmin >= 1e11)",
+		" AND (NOT seqcycle OR seqmax::numeric - seqmin >= 1e11)) q GROUP BY n / 100",
 		ARGS(only_used ? "true" : "false"));
+	StringInfo states = makeStringInfo();
 
-	return sql_value(database,
-					 psprintf("SELECT coalesce(json_agg(s), '[]')"
-							  " FROM unnest(ARRAY[%s]::json[]) s WHERE s IS NOT NULL",
-							  queries != NULL ? queries : ""),
-					 NO_ARGS);
+	for (int i = 0; i < PQntuples(parts); i++)
+	{
+		const char *part =
+			sql_value(database,
+					  psprintf("SELECT string_agg(s::text, ',') FROM unnest(ARRAY[%s]::json[]) s",
+							   PQgetvalue(parts, i, 0)),
+					  NO_ARGS);
+
+		if (part != NULL)
+			appendStringInfo(states, "%s%s", states->len > 0 ? "," : "", part);
+	}
+	return psprintf("[%s]", states->data);
 }
 
 void
