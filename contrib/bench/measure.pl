@@ -21,6 +21,7 @@ use Bench::Flow;
 use Bench::KeepUp;
 use Bench::Large;
 use Bench::Measures;
+use Bench::Objects;
 use Bench::Placement;
 use Bench::Plot;
 use Bench::Profile;
@@ -41,12 +42,12 @@ my @MEASURES = (
 	[ memory => 0, \&Bench::Measures::memory ]);
 my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, @Bench::Bytes::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
 	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'further_node', 'placement', 'schema', 'schema_far', 'flow',
-	'large', 'real_schema');
+	'large', 'real_schema', 'objects');
 
 my %option = (
 	systems => 'native,pglogical,replp2p', peers => '1,2,4,8', measures => join(',', @ALL));
 GetOptions(\%option, 'work=s', 'bin=s', 'old-bin=s', 'systems=s', 'peers=s', 'measures=s', 'rounds=i',
-	'limit=i', 'join-mb=i', 'quick', 'packages=i', 'profile') && !@ARGV
+	'limit=i', 'join-mb=i', 'objects=s', 'quick', 'packages=i', 'profile') && !@ARGV
 	or die "see contrib/bench/run\n";
 
 my %size = %{ $Bench::Measures::SIZE{ $option{quick} ? 'quick' : 'whole' } };
@@ -54,12 +55,14 @@ my $rounds = $option{rounds} // ($option{quick} ? 1 : 3);
 my %wanted = map { $_ => 1 } split /,/, $option{measures};
 my @peers = split /,/, $option{peers};
 $size{join_mb} = $option{'join-mb'} if $option{'join-mb'};
+$size{objects} = [ split /,/, $option{objects} ] if $option{objects};
 $Bench::Cluster::LIMIT = $option{limit} // ($option{quick} ? 60 : 600);
 
 foreach my $name (keys %wanted)
 {
 	die "there is no measure $name: @ALL\n" unless grep { $_ eq $name } @ALL;
 }
+die "--objects: give two numbers, such as 1000,4000\n" if "@{ $size{objects} }" !~ /^[1-9]\d* [1-9]\d*$/;
 die "--peers: a number of receivers is 1 to 16\n" if !@peers || grep { !/^\d+$/ || $_ < 1 || $_ > 16 } @peers;
 
 ($Bench::System::BIN, $Bench::System::OLD_BIN) = @option{ 'bin', 'old-bin' };
@@ -472,6 +475,11 @@ sub round_run
 	foreach my $system ($wanted{large} ? grep { $_->preload eq 'replp2p' } @order : ())
 	{
 		turn($system, 24, $round, sub { Bench::Large::group($system, \&cluster_make) }, [ large => \&Bench::Large::measure ]);
+	}
+	foreach my $system ($wanted{objects} ? grep { $_->preload eq 'replp2p' } @order : ())
+	{
+		turn($system, 2, $round, sub { +{ system => $system, make => \&cluster_make, work => $option{work}, clusters => [] } },
+			[ objects => \&Bench::Objects::measure ]);
 	}
 	foreach my $system (grep { $_->can('mesh') } @order)
 	{

@@ -6,6 +6,8 @@ use warnings;
 
 use List::Util qw(uniq);
 
+use Bench::Objects;
+
 our @COLUMNS = qw(measure role unit system peers round value);
 
 sub new
@@ -126,6 +128,7 @@ our @SECTIONS = (
 			'sessions', 'private memory', 'idle cpu', 'idle wire' ],
 	[ 'Schema changes', 'schema, 900 small changes', 'schema, 900 temporary tables',
 		map { "schema, dump of 500 tables$_" } '', ', asleep', ', waits' ],
+	[ 'Many tables and partitions', map { ("objects, $_, cpu", "objects, $_, memory") } @Bench::Objects::NAMES ],
 	[ 'All of three nodes write', 'multi-master', 'multi-master throughput', 'multi-master lag at end',
 		'multi-master cpu', 'same rows', map { "same rows $_" } 'throughput', 'lag at end', 'cpu', 'that differ' ]);
 
