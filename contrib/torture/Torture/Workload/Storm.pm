@@ -66,7 +66,7 @@ END $$;
 SQL
 
 # What makes a table what it is, once all nodes have it. needs: the function or view of replp2p;
-# first: run on the first node. The others get it.
+# first: run on the first node. The others get it. keys: how many are hot, if not KEYS.
 my %TABLE = (
 	storm => { },
 	storm_clock => {
@@ -75,16 +75,17 @@ my %TABLE = (
 	# some merged rows violate the CHECK; the trigger keeps clients from doing so
 	storm_columns => {
 		needs => 'removed_node',    # of the same release
+		keys => 3,                  # only updates of one row are merged
 		first => <<'SQL' },
 CREATE FUNCTION storm_columns_fit() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-	IF NEW.v LIKE '%7' AND NEW.other IS NULL THEN
-		NEW.other := 'needed';
+	IF NEW.v ~ '[0-4]$' AND NEW.big ~ '^[0-7]' THEN
+		NEW.big := 'fit';
 	END IF;
 	RETURN NEW;
 END $$;
 CREATE TRIGGER fit BEFORE INSERT OR UPDATE ON storm_columns FOR EACH ROW EXECUTE FUNCTION storm_columns_fit();
-ALTER TABLE storm_columns ADD CHECK (v NOT LIKE '%7' OR other IS NOT NULL);
+ALTER TABLE storm_columns ADD CHECK (v !~ '[0-4]$' OR big !~ '^[0-7]');
 SELECT replp2p.set_conflict_handler('storm_columns', 'by_column'), replp2p.set_column_merge('storm_columns', 'n', 'counter');
 SQL
 	storm_custom => {
@@ -132,12 +133,12 @@ sub step
 {
 	my ($self, $client) = @_;
 	my $first = int(time / HOT_SECONDS) % 1_000_000 * KEYS;
-	my ($k, $l) = map { $first + int(rand(KEYS)) } 1, 2;
-
 	my @tables = @{ $self->{tables} };
 
 	# half of it on the plain one, which is the first
 	my $table = $tables[ rand() < 0.5 ? 0 : int(rand(@tables)) ];
+	my ($k, $l) = map { $first + int(rand($TABLE{$table}{keys} // KEYS)) } 1, 2;
+
 	$client->transact($client->{home}, "$client->{id}.$client->{step}",
 		sprintf("SELECT ${table}_steps(%d, %d, %d, %d)", 1 + int(rand(100)), $k, $l, int(rand(1_000_000_000))));
 }
