@@ -17,6 +17,9 @@ COMMENT ON FUNCTION replp2p.set_conflict_handler(regclass, text, regprocedure) I
 COMMENT ON COLUMN replp2p.conflicts.resolution IS 'apply_remote or keep_local (that version won), merged, displaced, or error_winner_stands (a custom function failed or a merged row was invalid, and the latest version won).';
 COMMENT ON COLUMN replp2p.conflicts.message IS 'Error of a custom function, of a merged row, or of a skipped change.';
 
+ALTER TABLE replp2p.table_changes DROP CONSTRAINT table_changes_change_check,
+	ADD CHECK (change IN ('m', 'x', 'a', 'd', 'r', 'n', 'o', 't', 'w', 'u', 'k', 'f', 'p', 'q', 'l', 'c'));
+
 -- A comparison or a copy looks for the changes of each table, and one command can alter thousands.
 CREATE INDEX ON replp2p.table_changes (relation);
 CREATE INDEX ON replp2p.table_changes (table_name);

@@ -135,6 +135,18 @@ cases([qw(a b c)],
 		all_have($g, 'SELECT low, high, v FROM t WHERE id = 5', '8|9|a', 'a third concurrent write makes the merge valid');
 	},
 
+	'If a CHECK comes or goes during a conflict, health() asks to compare the nodes' => sub {
+		my ($g) = @_;
+
+		foreach my $change ('ADD CONSTRAINT c CHECK (low <= high)', 'DROP CONSTRAINT c', 'ADD other int')
+		{
+			$g->ddl('DROP TABLE IF EXISTS t');
+			table_make($g, 'low int, high int' . ($change =~ /DROP/ ? ', CONSTRAINT c CHECK (low <= high)' : ''), 'INSERT INTO t VALUES (1, 0, 10)');
+			cross($g, a => set(1, 'low = 8'), b => set(1, 'high = 3'), b => "SET replp2p.ddl_lock = force; ALTER TABLE t $change");
+			is($g->sql('b', q{SELECT count(*) FROM replp2p.doubted_tables WHERE relation = 't'::regclass}), $change =~ /other/ ? 0 : 1, $change);
+		}
+	},
+
 	'A merged row can be displaced, and comes back' => sub {
 		my ($g) = @_;
 

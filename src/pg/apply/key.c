@@ -65,6 +65,8 @@
 #include "rows/key_hash.h"
 #include "rows/row.h"
 #include "rows/row_decode.h"
+#include "schema/late_rows/table_changes.h"
+#include "schema/late_rows/translate.h"
 #include "tables/excluded.h"
 #include "tables/placement_label.h"
 #include "versions/key_index.h"
@@ -134,6 +136,10 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 		else if (base && rp_displaced_find(open, key, &version, open->image))
 			*has_base = ExecCopySlot(base, open->image) != NULL;
 	} while (!change_once(txn, open, op, key));
+	/* by_column keeps a merged row only if the constraints of this moment allow it */
+	if (txn->conflicts != conflicts && rp_handlers_of(open->map->relid) != NULL &&
+		rp_translate_has_missed(open->map->relid, RP_TABLE_CHECKED, &txn->slot_version, txn->deps))
+		rp_unverified_add(open->map->relid);
 	/* the local row was not the one whose values the writer has omitted */
 	if (lacks_values && (txn->conflicts != conflicts || (base != NULL && !*has_base)))
 		rp_unverified_add(open->map->relid);

@@ -15,6 +15,7 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/partition.h"
+#include "catalog/pg_constraint.h"
 #include "catalog/pg_index.h"
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_namespace.h"
@@ -224,6 +225,26 @@ rp_columns_nullable(Oid relation, CommandId before)
 	}
 	PopActiveSnapshot();
 	return numbers;
+}
+
+List *
+rp_table_checks(Oid relation, CommandId before)
+{
+	List *checks = NIL;
+	ListCell *cell;
+
+	rp_columns_snapshot_push(before);
+	foreach(cell, rows_find(ConstraintRelationId, ConstraintRelidTypidNameIndexId,
+							Anum_pg_constraint_conrelid, relation))
+	{
+		Form_pg_constraint constraint = (Form_pg_constraint) GETSTRUCT((HeapTuple) lfirst(cell));
+
+		if (constraint->contype == CONSTRAINT_CHECK)
+			checks = lappend_oid(checks, constraint->oid);
+	}
+	PopActiveSnapshot();
+	list_sort(checks, list_oid_cmp);
+	return checks;
 }
 
 bool

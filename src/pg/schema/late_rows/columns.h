@@ -80,6 +80,8 @@ void rp_columns_read(const RpTableCommand *command, RpColumns *before, RpColumns
 void rp_columns_snapshot_push(CommandId before);
 /* Return the numbers of the columns that could be NULL before that command of this transaction. */
 List *rp_columns_nullable(Oid relation, CommandId before);
+/* Return the OIDs of the CHECK constraints that a table had before that command. */
+List *rp_table_checks(Oid relation, CommandId before);
 /* Return whether a table was outside of the partition tree of `parent` before this transaction. */
 bool rp_was_outside_of_tree(Oid table, Oid parent);
 

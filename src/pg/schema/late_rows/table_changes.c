@@ -129,6 +129,25 @@ attached_note(Note *note)
 	}
 }
 
+/* Nodes that merge a row before and after such a change can get different rows (apply/key.c). */
+static void
+checks_compare(Note *note)
+{
+	const ListCell *cell;
+
+	foreach(cell, rp_catalog_oids("SELECT DISTINCT relation FROM replp2p.table_handlers"
+								  " WHERE setting = 'by_column'"))
+	{
+		RpColumn table = {.relation = lfirst_oid(cell)};
+
+		if (list_member_oid(note->command->relations, table.relation) &&
+			get_rel_relkind(table.relation) == RELKIND_RELATION &&
+			!equal(rp_table_checks(table.relation, note->command->before),
+				   rp_table_checks(table.relation, GetCurrentCommandId(false))))
+			change_insert(note, RP_TABLE_CHECKED, &table, "", NULL, true);
+	}
+}
+
 Datum
 rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotVersion *made,
 					  const Datum *given, List **volatile_columns)
@@ -148,6 +167,8 @@ rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotV
 		names_follow(&note);
 	if (IsA(command->statement, AlterTableStmt) || IsA(command->statement, CreateStmt))
 		attached_note(&note);
+	if (IsA(command->statement, AlterTableStmt))
+		checks_compare(&note);
 	*volatile_columns = note.volatile_columns;
 	return makeArrayResult(note.values, CurrentMemoryContext);
 }

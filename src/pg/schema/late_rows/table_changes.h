@@ -51,6 +51,8 @@
 #define RP_TABLE_ATTACHED 'p'
 /* It also had rows before the transaction that has attached it. */
 #define RP_ROWS_ATTACHED 'q'
+/* A table with the handler by_column has got or lost a CHECK constraint. */
+#define RP_TABLE_CHECKED 'c'
 
 /*
  * Record in replp2p.table_changes what a command has done to tables, by comparing them with their
