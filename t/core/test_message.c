@@ -686,6 +686,7 @@ read_message(const uint8_t *bytes, size_t length, void *context)
 			break; /* test_fetch.c */
 		case P2P_MSG_VOTE:
 		case P2P_MSG_PUSH:
+		case P2P_MSG_PACKED:
 			break; /* contrib/fuzz */
 		case P2P_MSG_REJOIN:
 			break; /* a number and a hash */
