@@ -79,6 +79,29 @@ cases([qw(a b)], { schema => $SCHEMA, conf => $CONF },
 		$g->same('t');
 	},
 
+	'The receiver keeps large generated values, and computes them only if it must' => sub {
+		my ($g) = @_;
+		my $computed = sub { scalar(() = PostgreSQL::Test::Utils::slurp_file($g->node('b')->logfile) =~ /computing/g) };
+
+		$g->ddl(<<~'SQL');
+			CREATE FUNCTION loud(v text) RETURNS text IMMUTABLE LANGUAGE plpgsql
+				AS 'BEGIN RAISE LOG USING MESSAGE = $$comp$$ || $$uting$$; RETURN upper(v); END';
+			ALTER TABLE t ADD big text GENERATED ALWAYS AS (loud(body)) STORED, ADD twice int GENERATED ALWAYS AS (2 * u) STORED
+			SQL
+		$g->sync;
+		my $toast = toast_size($g, 'b');
+		cheap_await($g, $COUNT);
+		my $before = $computed->();
+		is(copies_in_wal($g, 'b', sub { $g->sql('a', "$COUNT;\n" x 20) }), 0, 'its WAL has no copy');
+		is($computed->(), $before, 'nothing is computed if no input has changed');
+		$g->sql('a', 'UPDATE t SET u = u + 100');
+		$g->sync;
+		is(toast_size($g, 'b'), $toast, 'a value stays if it is computed again, and is equal');
+		$g->sql('a', 'UPDATE t SET u = 0 WHERE id = 1; UPDATE t SET body = noise(77) WHERE id = 1');
+		$g->sync;
+		$g->same('t');
+	},
+
 	'The winner of a conflict is a whole row, although its update only refers to values' => sub {
 		my ($g) = @_;
 		my $overwrite = 'UPDATE t SET body = noise(100), doc = to_jsonb(noise(101)) WHERE id = 1';
@@ -226,6 +249,30 @@ cases([qw(a b c)], { schema => $SCHEMA, conf => $CONF . $LEADER_CONF },
 		like($g->sql_as('postgres', 'a', "BEGIN; $COUNT; \\! psql -X '@{[ $g->node('a')->connstr('postgres') =~ s/'//gr ]}' -c 'SELECT replp2p.set_leader(NULL)'\nCOMMIT"),
 			qr/40001|57P01/, 'a transaction that has omitted a value cannot commit without a leader');
 		is(doubted($g), '000', 'no value was missing');
+	},
+
+	'A follower invents no value for a row that it lacks' => sub {
+		my ($g) = @_;
+		my $id = 100;
+
+		$g->ddl('CREATE TABLE handled (LIKE t INCLUDING ALL); ALTER TABLE handled ALTER body DROP NOT NULL;' .
+			q{SELECT replp2p.set_conflict_handler('handled', 'vector_clock')});
+		leader_set($g, 'a');
+		all_follow($g);
+		$g->wait_until(sub {
+			$g->sql('a', "INSERT INTO t VALUES (@{[ ++$id ]}, 0, $id, noise($id))");
+			return is_cheap($g, "UPDATE t SET n = 1 WHERE id = $id");
+		}) or die 'the leader omits nothing';
+		foreach my $table ('t', 'handled')
+		{
+			$g->change_alone('a', $table, "INSERT INTO $table VALUES (50, 0, 50, noise(50)), (51, 0, 51, noise(51))");
+			$g->sql('a', "UPDATE $table SET n = 1 WHERE id = 50; UPDATE $table SET id = 52 WHERE id = 51");
+			$g->sync;
+			is($g->sql('b', "SELECT count(*) FROM $table WHERE id BETWEEN 50 AND 52"), 0, "apply goes on without the rows of $table");
+			like($g->findings('b', 'equality'), qr/tables may differ.*\b$table\b/, 'health() names the table');
+			$g->sql($_, "SELECT replp2p.sync_table('$table', 'a')") foreach 'b', 'c';
+			$g->same($table);
+		}
 	});
 
 done_testing();

@@ -41,7 +41,9 @@
  *
  * An update may only refer to a large value that it has left unchanged. The optimistic way keeps
  * the stored value, because the local row is the one that the origin has updated. All other ways
- * first read the value in the change log (versions/references.c).
+ * first read the value in the change log (versions/references.c). A leader omits such a value. If
+ * its row is missing here, the nodes differ already. The row then stays missing until a repair,
+ * and health() names the table.
  *
  * On a node without a replica of the table, a client's row lock does not block apply. So a
  * transaction of that node can have a change in its past that the client has not seen. The node
@@ -76,6 +78,7 @@
 #include "versions/step.h"
 
 static void references_read(RpApplyTransaction *txn, RpOpenRelation *open);
+static bool key_has_row(RpOpenRelation *open, TupleTableSlot *key);
 static bool key_is_plain(RpOpenRelation *open, TupleTableSlot *key);
 static bool change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
 							  TupleTableSlot *key);
@@ -123,6 +126,12 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 		references_read(txn, open);
 	lacks_values = (op == P2P_OP_UPDATE || base != NULL) &&
 				   memchr(open->unavailable, true, open->map->natts) != NULL;
+	if (lacks_values && op == P2P_OP_UPDATE && !key_has_row(open, key))
+	{
+		/* an insert would have to invent the omitted values */
+		rp_unverified_add(open->map->relid);
+		return;
+	}
 	do
 	{
 		RpSlotVersion version;
@@ -154,6 +163,16 @@ references_read(RpApplyTransaction *txn, RpOpenRelation *open)
 
 	open->references = NULL;
 	rp_values_to_slot(open->map, values, open->incoming, open->given, open->unavailable);
+}
+
+/* Return whether a key has a row, in the table or displaced. A row in the table gets locked. */
+static bool
+key_has_row(RpOpenRelation *open, TupleTableSlot *key)
+{
+	RpSlotVersion version;
+
+	return rp_row_find(open, key, open->local) ||
+		   rp_displaced_find(open, key, &version, open->image);
 }
 
 /* Return whether a key has neither a key set nor a displaced row. */

@@ -27,7 +27,6 @@
 #include "access/xact.h"
 #include "catalog/pg_am.h"
 #include "executor/executor.h"
-#include "executor/nodeModifyTable.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
 #include "storage/procarray.h"
@@ -38,6 +37,7 @@
 #include "utils/snapmgr.h"
 
 #include "rows/deferred.h"
+#include "rows/generated.h"
 #include "rows/row.h"
 #include "rows/triggers.h"
 #include "server/compat_indexes.h"
@@ -318,7 +318,7 @@ store_complete(RpOpenRelation *open, CmdType command)
 
 	open->store->tts_tableOid = RelationGetRelid(open->rel); /* an expression can use tableoid */
 	if (constraints && constraints->has_generated_stored)
-		ExecComputeStoredGenerated(open->result, open->estate, open->store, command);
+		rp_generated_compute(open, command);
 	rp_row_validate(open);
 }
 
