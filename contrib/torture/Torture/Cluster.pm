@@ -315,6 +315,7 @@ sub postmaster
 
 # Wait until nothing of it is left; dies if somebody outlives the postmaster by far. The server's startup
 # process is killed: at the end of recovery, it tries for a minute to signal a checkpointer that is gone.
+# And if a fast shutdown meets the restart after a crash, the postmaster waits for its checkpointer for ever.
 sub await_gone
 {
 	my ($self) = @_;
@@ -325,6 +326,8 @@ sub await_gone
 		die "node $self->{name}: these outlive their postmaster: " . join(', ', %title) . "\n"
 			if time > $deadline;
 		kill 'KILL', grep { $title{$_} =~ /^postgres: startup/ } keys %title unless $self->postmaster;
+		kill 'QUIT', $self->postmaster // ()
+			if time > $deadline - 30 && keys %title == 2 && grep { /^postgres: checkpointer/ } values %title;
 		sleep 0.05;
 	}
 }
