@@ -230,11 +230,11 @@ all_is_well('invalidated');
 
 # batches that may be different if they are made again
 $g->batches_untimed('a');
-stop_at('capture_before_sync', 'UPDATE toasted SET n = n + 1');
+stop_at('capture_before_sync', "UPDATE t SET v = repeat('z', 5000) WHERE id = 3");
 foreach my $case (
 	# with less WAL, each of the two would get a batch of its own
 	[ 'two transactions', "UPDATE t SET v = 'first' WHERE id = 2", "UPDATE t SET v = repeat('s', 100)" ],
-	[ 'an unchanged TOAST value', 'UPDATE toasted SET n = n + 1' ],
+	[ 'an unchanged TOAST value that is sent', 'UPDATE toasted SET n = n + 1' ],
 	[ 'a value sent as text', "INSERT INTO as_text VALUES (1, 't')" ],
 	[ 'a large row', "UPDATE t SET v = repeat('y', 5000) WHERE id = 3" ],
 	[ 'a change of catalogs', "BEGIN; CREATE TEMP TABLE mine (i int); UPDATE t SET v = 'with mine' WHERE id = 4; COMMIT" ],
@@ -283,6 +283,7 @@ sub random_write
 	my @kinds = (
 		"UPDATE t SET v = '$name ' || " . int(rand 1e6) . " WHERE id = $id",
 		"DELETE FROM t WHERE id = $id",
+		'UPDATE toasted SET n = n + 1',
 		"INSERT INTO t VALUES ($id, '$name') ON CONFLICT (id) DO UPDATE SET v = t.v || '+'",
 		'INSERT INTO once VALUES (' . ++$next_id . ", '$name')",
 		"BEGIN; SAVEPOINT s; DELETE FROM t; ROLLBACK TO s; INSERT INTO once VALUES (" . ++$next_id . ", '$name'); COMMIT");

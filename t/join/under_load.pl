@@ -222,6 +222,16 @@ foreach my $name (qw(d b c a))
 $g->same($_, "$_ is the same on all nodes, when each has written it") foreach qw(own pgbench_tellers);
 is($g->sql($_, 'SELECT count(*) FROM replp2p.conflicts'), 0, "and no conflict of it on $_") foreach $g->names;
 
+# Later updates could refer to the large values in the log of a, which is therefore kept. A start of
+# capture ends that.
+$g->sql('a', "INSERT INTO crossed VALUES (-1, '', repeat('big', 5000)); UPDATE crossed SET v = 'anchor' WHERE id = -1");
+$g->sync;
+$g->set('a', 'log_min_messages', 'debug1');
+my $logged = -s $g->node('a')->logfile;
+$g->sql('a', 'SELECT pg_terminate_backend(pid, 60000) FROM replp2p.stat_capture');
+$g->node('a')->wait_for_log(qr/the hold of the change log is now 0/, $logged);
+$g->set('a', 'log_min_messages', undef);
+
 # The version of a copied row is not stable on the node that was copied, but it is stable on other
 # nodes, which have trimmed it from their logs. x of a and y of b are concurrent, and all nodes
 # except c know both. e copies from c, which does not know y, and is the only one that still has x
