@@ -110,6 +110,7 @@ cases([],
 			next unless $name eq 'c';
 			$g->add_cluster('d');
 			$g->join('d', 'b');    # through a node with the release
+			$g->turn_is_free($_) foreach $g->names;    # a must not crash in the turn that makes d a voter
 		}
 		is($g->sql($_, 'SELECT count(*) FROM replp2p.displaced'), 1, "$_ has the displaced row") foreach $g->names;
 		is_sound($g, $history);
