@@ -97,6 +97,7 @@ $copy = $g->copy_of('prices', 'array_fill(1e131071::price, ARRAY[1000000])');
 $g->sql('a', "$copy; INSERT INTO prices VALUES ('{1,NULL}')");
 ok($g->eventually('b', 'TABLE prices', '{1,NULL}'), 'nor does an array whose text has 131 GB');
 
+$g->turn_is_free('b');
 $g->sql('b', 'SELECT replp2p.pause_apply()');
 $g->sql('a', q{INSERT INTO top VALUES (1, 'x')});
 $g->sql('b', 'ALTER TABLE top ATTACH PARTITION hers FOR VALUES IN (1); SELECT replp2p.resume_apply()');
