@@ -19,10 +19,18 @@ static bool rows_agree(const Row *a, const Row *b);
 void
 check_group(const Session *s)
 {
-	require(txn_is_ready(s->group.first, w.seen[LOCAL]),
-			"a reader sees an effect before its cause");
-	w.seen[LOCAL][s->group.last->origin] = s->group.last->seq;
-	require(txn_is_ready(s->group.last, w.seen[LOCAL]), "a reader sees an effect before its cause");
+	bool is_mixed = false;
+
+	for (int t = 0; t < s->group.ntxns; t++)
+	{
+		const Txn *txn = s->group.txns[t];
+
+		require(txn_is_ready(txn, w.seen[LOCAL]), "a reader sees an effect before its cause");
+		w.seen[LOCAL][txn->origin] = txn->seq;
+		is_mixed |= txn->origin != s->group.txns[0]->origin;
+	}
+	totals.mixed += is_mixed;
+	totals.large += s->group.is_large;
 	for (const Item *item = s->group.items; item < s->group.items + s->group.nitems; item++)
 	{
 		Item serial = *item;
@@ -35,7 +43,9 @@ check_group(const Session *s)
 						serial.conflict.in_key_set == item->conflict.in_key_set,
 					"one process records other conflicts");
 		totals.conflicts += item->conflict.kind != P2P_NO_CONFLICT;
+		totals.large_conflicts += s->group.is_large && item->conflict.kind != P2P_NO_CONFLICT;
 		totals.skipped += item->skipped;
+		totals.postponed += item->postponed;
 	}
 	for (int key = 0; key < w.nkeys; key++)
 		require(rows_agree(&w.rows[LOCAL][key], &w.serial_rows[key]) &&

@@ -27,7 +27,8 @@ client_step(Session *s)
 	}
 	if (s->waits_for == 0)
 	{
-		s->next_key = any(w.nkeys);
+		if (s->txn.nchanges == 0 || any(2))
+			s->next_key = any(w.nkeys);
 		if (any(20) == 0)
 			s->exclusive |= BIT(any(TABLES));
 	}

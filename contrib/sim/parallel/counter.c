@@ -13,11 +13,9 @@
 void
 versions_undo(const CommitGroup *group)
 {
-	const Txn *last = plant == UNDO_FIRST_GROUPED ? group->first : group->last;
-
-	for (const Txn *txn = group->first; txn <= last; txn++)
+	for (int t = 0; t < (plant == UNDO_FIRST_GROUPED ? 1 : group->ntxns); t++)
 		for (int key = 0; key < w.nkeys; key++)
-			w.versions[key][txn->origin] &= ~BIT(txn->seq);
+			w.versions[key][group->txns[t]->origin] &= ~BIT(group->txns[t]->seq);
 }
 
 /* Return whether a transaction has seen all versions of a key. */

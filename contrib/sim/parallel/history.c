@@ -18,7 +18,7 @@ origin_write(int origin)
 		return;
 	for (int i = 0; i < txn.nchanges; i++)
 	{
-		int key = any(w.nkeys);
+		int key = i > 0 && any(3) == 0 ? txn.changes[i - 1].key : any(w.nkeys);
 
 		txn.changes[i] = change_invent(key, &w.rows[origin][key]);
 		w.rows[origin][key] = txn.changes[i].row;
@@ -50,7 +50,7 @@ change_invent(int key, const Row *old)
 {
 	Change c = {.key = key, .op = P2P_OP_DELETE};
 
-	if (old->exists && any(4) == 0)
+	if (old->exists && any(w.delete_every) == 0)
 		return c;
 	c.op = old->exists ? P2P_OP_UPDATE : P2P_OP_INSERT;
 	c.toast_unchanged = old->exists && any(3) == 0;
@@ -86,7 +86,8 @@ txn_append(const Txn *draft)
 		if (o == origin)
 			txn->version.dot = (P2pDot) {id, (uint64_t) seq};
 	}
-	txn->version.stamp = p2p_stamp_next(w.now + any(100), txn[-1].version.stamp, w.floor[origin]);
+	txn->version.stamp = p2p_stamp_next(w.now + any(w.skew) * origin + any(100),
+										txn[-1].version.stamp, w.floor[origin]);
 	for (Change *c = txn->changes; c < txn->changes + txn->nchanges; c++)
 	{
 		c->row.writer = c->row.xmin = txn;
@@ -111,6 +112,13 @@ bool
 txn_is_greater(const Txn *a, const Txn *b)
 {
 	return a != NULL && (b == NULL || p2p_version_compare(&a->version, &b->version) > 0);
+}
+
+/* Return the transaction with the greater version. */
+const Txn *
+txn_greater(const Txn *a, const Txn *b)
+{
+	return txn_is_greater(a, b) ? a : b;
 }
 
 /* Return whether other is ancient, in the past of txn, or the same. */

@@ -13,6 +13,7 @@ Change change_invent(int key, const Row *old);
 const Txn *txn_append(const Txn *draft);
 bool txn_is_ready(const Txn *txn, const int *vector);
 bool txn_is_greater(const Txn *a, const Txn *b);
+const Txn *txn_greater(const Txn *a, const Txn *b);
 bool txn_has_seen(const Txn *txn, const Txn *other);
 void floor_raise(int origin, const Txn *txn);
 void tombstones_enter(Tombstones index, const Txn *first, const Txn *last);

@@ -8,27 +8,44 @@
  * One node has an apply worker, four parallel workers and two clients. Two other nodes write the
  * same rows. These are the rules:
  *
- *	  queue.c	Commit groups of all origins are in one queue, each after its past. The floor is
- *				raised to the last stamp of a commit group before it begins. An update is skipped if
- *				the next change of its key in the commit group is an update with all values, in a
- *				table without a second unique key. That one must be simple by the deps of the first
- *				skipped update.
- *	  worker.c	A parallel worker applies only simple changes, and waits for no lock. A change may
- *				wait for an earlier commit group with the same key, but this hint can miss.
- *	  order.c	The queue gives the commit order. The apply worker certifies the commit group of a
- *				parallel worker against the tombstones, or applies it itself. It waits for no lock
- *				either. If it fails, all commit groups are rolled back, and it goes on one by one.
- *	  counter.c	A parallel worker knows neither key sets nor displaced rows. It updates a row only
- *				if that equals the old row of the change. The apply worker certifies that no key is
- *				displaced, and that each change has seen its whole key set, to which it is added.
+ *	  queue.c		Commit groups are in one queue. A commit group has transactions of any origins,
+ *					each after its past. The floor is raised to its greatest stamp before it begins.
+ *					An update is skipped if the next known change of its key in the commit group is
+ *					an update of the same origin with all values, in a table without a second unique
+ *					key. That one must be simple by the deps of the first skipped update. The
+ *					changes of the table between the two must be simple, too.
+ *	  worker.c		A parallel worker applies only simple changes, and waits for no lock. A change
+ *					may wait for an earlier commit group with the same key, but this hint can miss.
+ *					Without a second unique key, the change is postponed instead. The worker gives
+ *					up if that has reordered the changes of a key.
+ *	  order.c		The queue gives the commit order. The apply worker certifies the commit group of
+ *					a parallel worker, or applies it itself. It waits for no lock either. If it
+ *					fails, all commit groups are rolled back, and it goes on one by one.
+ *	  certify.c		Each transaction of a parallel worker must have seen the tombstones of its keys,
+ *					including earlier deletes of the commit group. The apply worker checks its own
+ *					inserts once, before the commit. If that fails, it retries and checks each at
+ *					once.
+ *	  progress.c	The commit record has the progress of the last origin, and a table row that of
+ *					the others. After a restart, the greater one counts.
+ *	  large.c		A parallel worker takes one ready transaction without a counter, outside the
+ *					queue. It may resolve a conflict with an existing row, which it locks. Meanwhile
+ *					each wait of the apply worker has a timeout. The apply worker certifies the
+ *					transaction when the queue is empty, and does nothing else until it has entered
+ *					its tombstones.
+ *	  counter.c		A parallel worker knows neither key sets nor displaced rows. It updates a row
+ *					only if that equals the old row of the change. The apply worker certifies that
+ *					no key is displaced, and that each change has seen its whole key set, to which
+ *					it is added.
  *
- * Any worker can die at any step. Rows, versions and conflicts must be those of one process
- * (check.c), readers must see causal order, each transaction must commit once, and all must end.
+ * Any worker can die at any step, and the server can crash. Rows, versions and conflicts must be
+ * those of one process (check.c), readers must see causal order, each transaction must commit once,
+ * and all must end.
  *
- * Left out: stability, truncates, changed keys, crashes of the server and the return of displaced
- * rows. After a conflict in the second unique key, the incoming row is displaced: it gets NULL
- * there, and parallel workers do not find it. One change is one step, and capture never waits for a
- * lock. The apply worker holds a key with a counter even if it has no row.
+ * Left out: stability, truncates, changed keys, commits that a crash loses, the progress in shared
+ * memory and the return of displaced rows. After a conflict in the second unique key, the incoming
+ * row is displaced: it gets NULL there, and parallel workers do not find it. One change is one
+ * step, and capture never waits for a lock. The apply worker holds a key with a counter even if it
+ * has no row.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,6 +54,7 @@
 #include "check.h"
 #include "client.h"
 #include "history.h"
+#include "large.h"
 #include "queue.h"
 #include "session.h"
 #include "order.h"
@@ -44,8 +62,12 @@
 
 #define BUSY_STEPS 1000
 #define MAX_DRAIN_STEPS 100000
-#define MAX_PLANT_SEEDS 200000
+#define MAX_PLANT_SEEDS 500000
 #define FIRST_BUG IGNORE_DEPS
+
+/* One bug shows once in about 50,000 seeds. To save time, its search begins near such a seed. */
+#define RARE_BUG INSERTS_CHECKED_BY_GROUP
+#define RARE_BUG_SEED 50000
 
 static const struct
 {
@@ -53,9 +75,13 @@ static const struct
 	const char *what;
 } plants[PLANTS] = {
 	[NO_PLANT] = {"none", "by the rules"},
-	/* these two are correct as well */
+	/* these are correct as well */
 	[CERTIFY_INSERTS_ONLY] = {"certify_inserts_only", "only inserts are certified"},
 	[FLOOR_WHEN_FIRST] = {"floor_when_first", "the floor is raised at the head of the queue"},
+	[WORKER_IGNORES_DELETES] = {"worker_ignores_deletes",
+								"only certifying sees the group's deletes"},
+	[CERTIFY_IGNORES_DELETES] = {"certify_ignores_deletes",
+								 "only the worker sees the group's deletes"},
 	/* bugs */
 	[IGNORE_DEPS] = {"ignore_deps", "a group is queued before its past"},
 	[FLOOR_OF_FIRST] = {"floor_of_first", "the floor is the group's first stamp"},
@@ -92,6 +118,31 @@ static const struct
 	[SKIP_WITH_KEY_SET] = {"skip_with_key_set", "the apply worker skips updates of a counter"},
 	[WORKER_LEAVES_NO_VERSIONS] = {"worker_leaves_no_versions", "certifying adds no versions"},
 	[UNDO_FIRST_GROUPED] = {"undo_first_grouped", "an abort leaves versions of later transactions"},
+	[VECTOR_AFTER_COMMIT] = {"vector_after_commit", "the vector is written after the commit"},
+	[VECTOR_BEFORE_COMMIT] = {"vector_before_commit", "the vector commits before its group"},
+	[RESTART_IGNORES_VECTOR] = {"restart_ignores_vector", "only the origins count at a restart"},
+	[APPLY_IGNORES_DELETES] = {"apply_ignores_deletes",
+							   "the apply worker misses its group's deletes"},
+	[BOTH_IGNORE_DELETES] = {"both_ignore_deletes",
+							 "a worker and certifying miss the group's deletes"},
+	[FLOOR_OF_LAST] = {"floor_of_last", "the floor is the group's last stamp"},
+	[SKIP_OTHER_ORIGIN] = {"skip_other_origin", "an update of another origin supersedes"},
+	[SKIP_AROUND_CONFLICT] = {"skip_around_conflict", "a conflict may follow a skipped update"},
+	[INSERTS_UNCHECKED] = {"inserts_unchecked", "inserts are not checked before the commit"},
+	[INSERTS_CHECKED_EARLY] = {"inserts_checked_early", "the check precedes the last change"},
+	[INSERTS_CHECKED_BY_GROUP] = {"inserts_checked_by_group",
+								  "the group's deletes hide local ones"},
+	[POSTPONE_UNCHECKED] = {"postpone_unchecked", "a change may overtake one of its key"},
+	[POSTPONE_WITH_UNIQUE] = {"postpone_with_unique", "changes are postponed despite a second key"},
+	[LARGE_CERTIFIED_EARLY] = {"large_certified_early",
+							   "the apply worker commits after certifying"},
+	[LARGE_TOMBSTONES_LATE] = {"large_tombstones_late",
+							   "the apply worker goes on without tombstones"},
+	[LARGE_COUNTS_AS_QUEUED] = {"large_counts_as_queued", "a dependent transaction is queued"},
+	[LARGE_ONLY_TIMEOUT] = {"large_only_timeout", "a wait for a client has no timeout"},
+	[LARGE_AFTER_RETRY] = {"large_after_retry", "the retry after a timeout comes first"},
+	[LARGE_LOSER_UNLOCKED] = {"large_loser_unlocked", "a losing change keeps no lock"},
+	[LARGE_KEEPS_TOAST] = {"large_keeps_toast", "a winner keeps the TOAST value of the loser"},
 };
 
 /* Let one process of the node take a step. Clients begin transactions only while it is busy. */
@@ -108,11 +159,13 @@ node_step(bool busy)
 	}
 	else if (i != APPLY)
 		worker_step(s);
-	else if (s->phase == DEAD || w.alone_until != NULL || any(3) > 0)
+	else if (s->phase == DEAD || w.nalone > 0 || any(3) > 0)
 		order_step(s);
 	else
 	{
-		queue_extend(1 + any(ORIGINS - 1));
+		if (any(100) < w.large_percent)
+			large_dispatch(1 + any(ORIGINS - 1), 1 + any(WORKERS));
+		queue_extend();
 		for (int n = 0; n < 2 * WORKERS; n++)
 			queue_dispatch(1 + any(WORKERS));
 	}
@@ -139,6 +192,10 @@ seed_run(unsigned long seed)
 	w = (World) {.random = {seed}};
 	w.nkeys = 2 + any(MAX_KEYS - 1);
 	w.hint_percent = 50 * any(3);
+	w.respelled_percent = 30 * any(2);
+	w.large_percent = 40 * any(3);
+	w.skew = 1 << (4 * any(3));
+	w.delete_every = 2 << any(2);
 	write_every = 4 << any(4);
 	learn_every = 1 << any(5);
 	client_every = 2 << any(7);
@@ -164,6 +221,11 @@ seed_run(unsigned long seed)
 		{
 			session_kill(victim);
 			totals.deaths++;
+		}
+		if (any(4 * kill_every) == 0)
+		{
+			sessions_crash();
+			totals.crashes++;
 		}
 		node_step(any(client_every) == 0);
 	}
@@ -192,7 +254,7 @@ plants_find(void)
 
 	for (plant = FIRST_BUG; plant < PLANTS; plant++)
 	{
-		unsigned long seed = seeds_run(1, MAX_PLANT_SEEDS);
+		unsigned long seed = seeds_run(plant == RARE_BUG ? RARE_BUG_SEED : 1, MAX_PLANT_SEEDS);
 
 		printf("%s - parallel: %s (%s), seed %lu: %s\n", w.wrong ? "ok" : "not ok",
 			   plants[plant].name, plants[plant].what, seed, w.wrong ? w.wrong : "NOT FOUND");
@@ -222,8 +284,11 @@ main(int argc, char **argv)
 		return 1;
 	}
 	printf("ok - parallel (%s): seeds %s to %s, %ld parallel commits, %ld not certified, "
-		   "%ld failed groups, %ld skipped updates, %ld conflicts, %ld deaths\n",
+		   "%ld failed groups, %ld skipped updates, %ld conflicts, %ld mixed groups, "
+		   "%ld careful retries, %ld postponed changes, %ld large commits with %ld conflicts, "
+		   "%ld deaths, %ld crashes\n",
 		   plants[plant].what, argv[1], argv[2], totals.parallel, totals.uncertified, totals.failed,
-		   totals.skipped, totals.conflicts, totals.deaths);
+		   totals.skipped, totals.conflicts, totals.mixed, totals.careful, totals.postponed,
+		   totals.large, totals.large_conflicts, totals.deaths, totals.crashes);
 	return 0;
 }

@@ -4,39 +4,30 @@
  */
 #include <string.h>
 
+#include "group.h"
 #include "history.h"
+#include "large.h"
 #include "queue.h"
 
+static int txns_choose(const Txn **txns);
+static void keys_link(CommitGroup *group);
 static void updates_skip(CommitGroup *group);
 
-/* Queue the next commit group of an origin, if its past is applied or queued. */
+/* Queue a commit group. The past of each transaction is applied, queued or earlier in the group. */
 void
-queue_extend(int origin)
+queue_extend(void)
 {
 	CommitGroup *group = &w.queue[w.nqueued];
-	int known[ORIGINS];
-	int first;
+	const Txn *txns[MAX_GROUP];
+	int ntxns;
 
-	if (w.nqueued == MAX_QUEUED)
+	if (w.nqueued == MAX_QUEUED || large_is_due() || (ntxns = txns_choose(txns)) == 0)
 		return;
-	memcpy(known, w.applied, sizeof(known));
-	known[LOCAL] = w.decoded;
-	for (const CommitGroup *g = w.queue; g < group; g++)
-		known[g->last->origin] = g->last->seq;
-	first = known[origin] + 1;
-	for (int n = 1 + any(MAX_GROUP); n > 0 && known[origin] < w.seen[origin][origin]; n--)
-		if (plant == IGNORE_DEPS || txn_is_ready(&w.log[origin][known[origin] + 1], known))
-			known[origin]++;
-	if (known[origin] < first)
-		return;
-	group_read(group, &w.log[origin][first], &w.log[origin][known[origin]]);
+	group_read(group, txns, ntxns);
+	keys_link(group);
 	updates_skip(group);
-	for (const CommitGroup *g = w.queue; g < group; g++)
-		for (int i = 0; i < g->nitems; i++)
-			if (any(100) < w.hint_percent)
-				group->hint[g->items[i].change->key] = g->last;
 	if (plant != FLOOR_WHEN_FIRST && plant != FLOOR_AT_COMMIT)
-		floor_raise(LOCAL, plant == FLOOR_OF_FIRST ? group->first : group->last);
+		group_raise_floor(group);
 	w.nqueued++;
 }
 
@@ -64,36 +55,82 @@ queue_pop(void)
 	memmove(w.queue, w.queue + 1, (size_t) --w.nqueued * sizeof(CommitGroup));
 }
 
-/* Make a commit group of consecutive transactions, in which nothing is skipped. */
-void
-group_read(CommitGroup *group, const Txn *first, const Txn *last)
+/* Choose the transactions of the next commit group, and return how many there are. */
+static int
+txns_choose(const Txn **txns)
 {
-	*group = (CommitGroup) {.first = first, .last = last};
-	for (const Txn *txn = first; txn <= last; txn++)
-		for (int i = 0; i < txn->nchanges; i++)
-			group->items[group->nitems++] = (Item) {.txn = txn,
-													.change = &txn->changes[i],
-													.old_count = txn->changes[i].old_count};
+	const Txn *large = large_is_open() ? w.large.txns[0] : NULL;
+	int origin = 1 + any(ORIGINS - 1);
+	int known[ORIGINS];
+	int ntxns = 0;
+
+	memcpy(known, w.applied, sizeof(known));
+	known[LOCAL] = w.decoded;
+	if (large != NULL && plant == LARGE_COUNTS_AS_QUEUED)
+		known[large->origin] = large->seq;
+	for (int i = 0; i < w.nqueued; i++)
+		group_advance(&w.queue[i], known);
+	for (int n = 1 + any(MAX_GROUP); n > 0; n--)
+	{
+		const Txn *txn = &w.log[origin][known[origin] + 1];
+
+		if (known[origin] < w.seen[origin][origin] && txn != large &&
+			(plant == IGNORE_DEPS || txn_is_ready(txn, known)))
+		{
+			txns[ntxns++] = txn;
+			known[origin]++;
+		}
+		if (any(3) > 0)
+			origin = 1 + any(ORIGINS - 1);
+	}
+	return ntxns;
+}
+
+/*
+ * Link each change to earlier changes of its key, in this commit group and in queued ones. Keys are
+ * compared by their bytes, so 1.0 and 1.00 remain unlinked although they are one key.
+ */
+static void
+keys_link(CommitGroup *group)
+{
+	const Txn *queued[MAX_KEYS] = {0};
+	int latest[MAX_KEYS][2];
+
+	memset(latest, -1, sizeof(latest));
+	for (const CommitGroup *g = w.queue; g < group; g++)
+		for (int i = 0; i < g->nitems; i++)
+			if (any(100) < w.hint_percent)
+				queued[g->items[i].change->key] = group_last(g);
+	for (int i = 0; i < group->nitems; i++)
+	{
+		Item *item = &group->items[i];
+		int key = item->change->key;
+		bool respelled = any(100) < w.respelled_percent;
+
+		item->after = respelled ? NULL : queued[key];
+		item->previous = latest[key][respelled];
+		latest[key][respelled] = i;
+	}
 }
 
 /* Mark the updates that the next change of their key supersedes. */
 static void
 updates_skip(CommitGroup *group)
 {
-	Item *latest[MAX_KEYS] = {0};
-
 	for (Item *item = group->items; item < group->items + group->nitems; item++)
 	{
 		const Change *c = item->change;
-		Item *previous = latest[c->key];
+		Item *previous = item->previous < 0 ? NULL : &group->items[item->previous];
 
-		latest[c->key] = item;
 		if (previous == NULL || previous->change->op != P2P_OP_UPDATE || c->op != P2P_OP_UPDATE ||
+			(previous->txn->origin != item->txn->origin && plant != SKIP_OTHER_ORIGIN) ||
 			(c->toast_unchanged && plant != SKIP_BEFORE_TOAST) ||
 			(c->old_count != previous->change->row.count && plant != SKIP_ANY_OLD_ROW) ||
 			(TABLE_OF(c->key) == UNIQUE_TABLE && plant != SKIP_WITH_UNIQUE))
 			continue;
 		previous->skipped = true;
+		for (Item *between = previous + 1; between < item; between++)
+			between->amid_skip |= TABLE_OF(between->change->key) == TABLE_OF(c->key);
 		item->old_count = previous->old_count;
 		item->first_skipped =
 			previous->first_skipped != NULL ? previous->first_skipped : previous->txn;

@@ -7,9 +7,8 @@
 
 #include "state.h"
 
-void queue_extend(int origin);
+void queue_extend(void);
 void queue_dispatch(int worker);
 void queue_pop(void);
-void group_read(CommitGroup *group, const Txn *first, const Txn *last);
 
 #endif /* PARALLEL_QUEUE_H */

@@ -1,6 +1,6 @@
 /*
  * session.c
- *	  What PostgreSQL does for a session: locks, uncommitted rows, commits and deadlock detection.
+ *	  What PostgreSQL does for a session: locks, uncommitted rows, commits, deadlocks and crashes.
  *
  * As with a dirty snapshot, a row version is in the way of other sessions until its transaction
  * ends, even if that transaction has deleted it again.
@@ -8,6 +8,9 @@
 #include <string.h>
 
 #include "check.h"
+#include "group.h"
+#include "history.h"
+#include "progress.h"
 #include "session.h"
 
 /* Lock a table for writing rows. Return the sessions in the way; a queued request counts. */
@@ -92,13 +95,11 @@ session_wait(Session *s, unsigned blockers)
 void
 session_log(Session *s)
 {
-	int origin = s->group.first->origin;
+	int origin = group_last(&s->group)->origin;
 
 	for (int i = 0; i < SESSIONS; i++)
 		require(w.sessions[i].origin_held != origin, "the replication origin is in use");
-	require(w.progress[origin] + 1 == s->group.first->seq,
-			"a transaction is lost or applied twice");
-	w.progress[origin] = s->group.last->seq;
+	progress_log(&s->group);
 	s->origin_held = origin;
 	s->phase = LOGGED;
 }
@@ -120,6 +121,7 @@ session_release(Session *s, Phase phase)
 	s->keys = s->unique_values = s->tables = s->exclusive = 0;
 	s->waits_for = s->absent = s->overtaken = 0;
 	s->next_item = 0;
+	s->in_postponed = false;
 	memset(s->deleted, 0, sizeof(s->deleted));
 	for (int i = 0; i < SESSIONS; i++)
 		w.sessions[i].waits_for &= ~BIT(s - w.sessions);
@@ -134,4 +136,22 @@ session_kill(Session *s)
 		session_show(s);
 	s->origin_held = LOCAL;
 	session_release(s, DEAD);
+}
+
+/*
+ * End all processes at once. The WAL keeps all commit records. It may lose the notes that have
+ * raised the floor for transactions without one.
+ */
+void
+sessions_crash(void)
+{
+	for (int i = 0; i < SESSIONS; i++)
+	{
+		session_kill(&w.sessions[i]);
+		if (i != APPLY)
+			w.sessions[i].phase = IDLE;
+	}
+	w.floor[LOCAL] = 0;
+	for (int o = 1; o < ORIGINS; o++)
+		floor_raise(LOCAL, &w.log[o][w.logged[o]]);
 }

@@ -1,6 +1,6 @@
 /*
  * session.h
- *	  What PostgreSQL does for a session: locks, uncommitted rows, commits and deadlock detection.
+ *	  What PostgreSQL does for a session: locks, uncommitted rows, commits, deadlocks and crashes.
  */
 #ifndef PARALLEL_SESSION_H
 #define PARALLEL_SESSION_H
@@ -18,5 +18,6 @@ void session_log(Session *s);
 void session_show(Session *s);
 void session_release(Session *s, Phase phase);
 void session_kill(Session *s);
+void sessions_crash(void);
 
 #endif /* PARALLEL_SESSION_H */

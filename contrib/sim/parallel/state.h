@@ -33,6 +33,8 @@ typedef enum Plant
 	NO_PLANT,
 	CERTIFY_INSERTS_ONLY,
 	FLOOR_WHEN_FIRST,
+	WORKER_IGNORES_DELETES,
+	CERTIFY_IGNORES_DELETES,
 	IGNORE_DEPS,
 	FLOOR_OF_FIRST,
 	FLOOR_AT_COMMIT,
@@ -68,6 +70,26 @@ typedef enum Plant
 	SKIP_WITH_KEY_SET,
 	WORKER_LEAVES_NO_VERSIONS,
 	UNDO_FIRST_GROUPED,
+	VECTOR_AFTER_COMMIT,
+	VECTOR_BEFORE_COMMIT,
+	RESTART_IGNORES_VECTOR,
+	APPLY_IGNORES_DELETES,
+	BOTH_IGNORE_DELETES,
+	FLOOR_OF_LAST,
+	SKIP_OTHER_ORIGIN,
+	SKIP_AROUND_CONFLICT,
+	INSERTS_UNCHECKED,
+	INSERTS_CHECKED_EARLY,
+	INSERTS_CHECKED_BY_GROUP,
+	POSTPONE_UNCHECKED,
+	POSTPONE_WITH_UNIQUE,
+	LARGE_CERTIFIED_EARLY,
+	LARGE_TOMBSTONES_LATE,
+	LARGE_COUNTS_AS_QUEUED,
+	LARGE_ONLY_TIMEOUT,
+	LARGE_AFTER_RETRY,
+	LARGE_LOSER_UNLOCKED,
+	LARGE_KEEPS_TOAST,
 	PLANTS
 } Plant;
 
@@ -124,7 +146,12 @@ typedef struct Item
 {
 	const Txn *txn;
 	const Change *change;
+	int previous;     /* the last earlier item that is known to have the same key, or -1 */
+	const Txn *after; /* ends an earlier commit group that is known to have the same key */
+	bool postponed;
+	bool unchecked; /* an insert that may have missed an undecoded local delete */
 	bool skipped;
+	bool amid_skip; /* between a skipped update of its table and the one that supersedes it */
 	const Txn *first_skipped; /* of the updates that this one supersedes, or NULL */
 	int old_count;            /* of that update, or else of this change */
 	Conflict conflict;
@@ -132,12 +159,14 @@ typedef struct Item
 
 typedef struct CommitGroup
 {
-	const Txn *first;
-	const Txn *last;
+	int ntxns;
+	const Txn *txns[MAX_GROUP];
 	int nitems;
 	Item items[MAX_GROUP * MAX_CHANGES];
-	const Txn *hint[MAX_KEYS]; /* a change of the key waits for this transaction */
-	int worker;                /* APPLY if no parallel worker has the commit group */
+	int worker;    /* APPLY if no parallel worker has the commit group */
+	bool is_large; /* one transaction outside the commit order */
+	bool careful;  /* each insert waits for undecoded local deletes */
+	bool checked;  /* the unchecked inserts have passed */
 	bool given_up;
 	bool certified; /* too early, by a planted bug */
 } CommitGroup;
@@ -160,6 +189,7 @@ typedef struct Session
 	Phase phase;
 	CommitGroup group;
 	int next_item;
+	bool in_postponed; /* next_item is in its second pass */
 	bool cancelled;
 	int origin_held;        /* the replication origin, or LOCAL for none */
 	unsigned keys;          /* locked or inserted */
@@ -180,6 +210,10 @@ typedef struct World
 	Random random;
 	int nkeys;
 	int hint_percent;
+	int respelled_percent; /* of keys that have other bytes than equal keys */
+	int large_percent;     /* of attempts to queue that first offer a large transaction */
+	int skew;              /* the clocks of other nodes are ahead by up to a multiple of this */
+	int delete_every;
 	int now;
 	const char *wrong;
 
@@ -190,6 +224,8 @@ typedef struct World
 
 	int decoded;           /* local transactions that capture has read */
 	int progress[ORIGINS]; /* of the replication origins */
+	int vector[ORIGINS];   /* the progress in the table row */
+	int logged[ORIGINS];   /* the true progress, which the apply worker must not use */
 	Session sessions[SESSIONS];
 
 	/* what one process would have */
@@ -203,7 +239,9 @@ typedef struct World
 	int applied[ORIGINS];
 	CommitGroup queue[MAX_QUEUED];
 	int nqueued;
-	const Txn *alone_until; /* the end of a failed commit group that is applied one by one */
+	const Txn *alone[MAX_GROUP]; /* the rest of a failed commit group, to be applied one by one */
+	int nalone;
+	CommitGroup large; /* open if a parallel worker has it */
 } World;
 
 /* How often the paths were taken, over all seeds. */
@@ -214,7 +252,13 @@ typedef struct Totals
 	long failed;
 	long skipped;
 	long conflicts;
+	long mixed;
+	long careful;
+	long postponed;
+	long large;
+	long large_conflicts;
 	long deaths;
+	long crashes;
 } Totals;
 
 extern World w;
