@@ -145,12 +145,12 @@ sub group_one_way
 	return group_follow(group_make($system, $count));
 }
 
-# Have the clusters of a group follow the first. create: SQL that makes tables instead of pgbench's.
+# Have the receivers of a group follow its origin. create: SQL that makes tables instead of pgbench's.
 sub group_follow
 {
 	my ($group, $create) = @_;
 	my $system = $group->{system};
-	my ($origin, @receivers) = @{ $group->{clusters} };
+	my ($origin, @receivers) = ($group->{origin}, @{ $group->{receivers} });
 
 	$origin->{session}->query($Bench::Cluster::TABLES);
 	if ($create)
@@ -168,13 +168,29 @@ sub group_follow
 }
 
 # One origin and one receiver, for a load of Bench::KeepUp or Bench::Bytes. A leader needs two.
+# A load with two writers has a third cluster, too.
 sub group_for_load
 {
 	my ($system, $load) = @_;
 	my %slow = (buffers_mb => 8, conf => $system->conf . "fsync = off\n",
 		environment => { LD_PRELOAD => library('slow_disk'), SLOW_DISK => 'slow_disk' });
+	my $group = group_make($system, $load->{leads} || $load->{writers} ? 2 : 1, $load->{slow} ? %slow : ());
 
-	return group_follow(group_make($system, $load->{leads} ? 2 : 1, $load->{slow} ? %slow : ()), $load->{create});
+	return $load->{writers} ? group_two_writers($group, $load->{create}) : group_follow($group, $load->{create});
+}
+
+# Of three clusters, have the second follow the two others. create: as for group_follow.
+sub group_two_writers
+{
+	my ($group, $create) = @_;
+	my ($origin, $receiver, $writer) = @{ $group->{clusters} };
+
+	$group->{second_writer} = pop @{ $group->{receivers} };
+	group_follow($group, $create);
+	$group->{system}->add_writer($origin, $writer, $receiver);
+	$writer->sql('VACUUM (FREEZE, ANALYZE)');    # as on the origin
+	Bench::Load::arrived($_, undef, $receiver) foreach Bench::Load::writers_settle($group);
+	return $group;
 }
 
 # Start the wires between the clusters of a group.
@@ -410,7 +426,7 @@ sub round_run
 	{
 		my $load = $Bench::KeepUp::LOAD{$name};
 		turn($_, 1, $round, sub { group_for_load($_[0], $load) }, [ $name => sub { Bench::KeepUp::measure(@_[ 0, 2 ], $load) } ])
-			foreach grep { $_->ways } @order;
+			foreach grep { $_->ways && (!$load->{writers} || $_->can('add_writer')) } @order;
 	}
 	foreach my $name (grep { $wanted{$_} } @Bench::Bytes::NAMES)
 	{

@@ -2,10 +2,16 @@
 #
 # Clients write while the receiver is held back, and then the receiver applies while no client
 # writes. So each side has the whole machine, as it would on a server of its own.
+#
+# A load can have two writers. One writes the rows with even keys, and the other those with odd keys.
+# If the system has a mesh, each writer applies the other's transactions while it writes. So the
+# transactions of the two origins depend on each other in turn.
 package Bench::KeepUp;
 
 use strict;
 use warnings;
+
+use List::Util qw(max sum0);
 
 use Bench::Load;
 use Bench::Measures;
@@ -13,23 +19,38 @@ use Bench::Watch;
 
 *now = \&Bench::Cluster::now;
 
-our @NAMES = qw(slow_disk indexes catch_up wide);
+our @NAMES = qw(slow_disk indexes catch_up wide slow_disk_two catch_up_two);
+
+my @PGBENCH = map { "pgbench_$_" } qw(accounts tellers branches history);
+my $LARGE = <<'SQL';
+CREATE TABLE large (id int PRIMARY KEY, v int, pad text) WITH (fillfactor = 80);
+INSERT INTO large SELECT g, 0, repeat('x', 300) FROM generate_series(1, 300000) g;
+SQL
 
 # Each load has a title, the tables that it writes, and its number of transactions. These come from
 # a script of pgbench with so many clients, or from the function `write`. Without `create`, the
 # tables are those of pgbench. Sizes are the same with --quick: a shorter backlog would measure how
 # fast workers start.
+#
+# With two `writers`, the transactions and clients are those of both together. The script has the
+# variable `side`, which is 0 or 1. `keys` names the column of each table that is even or odd.
 our %LOAD = (
 	slow_disk => {
 		title => 'slow disk', tables => ['large'], transactions => 2400, clients => 16, slow => 1,
-		create => <<'SQL', script => <<'SCRIPT' },
-CREATE TABLE large (id int PRIMARY KEY, v int, pad text) WITH (fillfactor = 80);
-INSERT INTO large SELECT g, 0, repeat('x', 300) FROM generate_series(1, 300000) g;
-SQL
+		create => $LARGE, script => <<'SCRIPT' },
 \set a random(1, 300000)
 \set b random(1, 300000)
 \set c random(1, 300000)
 \set d random(1, 300000)
+UPDATE large SET v = v + 1 WHERE id IN (:a, :b, :c, :d);
+SCRIPT
+	slow_disk_two => {
+		title => 'slow disk, two writers', tables => ['large'], transactions => 4800, clients => 16, slow => 1,
+		writers => 2, keys => { large => 'id' }, create => $LARGE, script => <<'SCRIPT' },
+\set a 2 * random(1, 150000) - :side
+\set b 2 * random(1, 150000) - :side
+\set c 2 * random(1, 150000) - :side
+\set d 2 * random(1, 150000) - :side
 UPDATE large SET v = v + 1 WHERE id IN (:a, :b, :c, :d);
 SCRIPT
 	indexes => {
@@ -51,8 +72,24 @@ INSERT INTO indexed
 	FROM (SELECT nextval('item_id') FROM generate_series(1, 100)) ids (n);
 SCRIPT
 	catch_up => {
-		title => 'catch-up, TPC-B', tables => [ map { "pgbench_$_" } qw(accounts tellers branches history) ],
+		title => 'catch-up, TPC-B', tables => \@PGBENCH,
 		transactions => 100_000, write => \&Bench::Load::backlog_tpcb },
+	# These clients wait for their commits. A loop that does not wait would reach the other writer in
+	# a few large steps, and few transactions would depend on recent ones of the other origin.
+	catch_up_two => {
+		title => 'catch-up, two writers', tables => \@PGBENCH, transactions => 40_000, clients => 8,
+		writers => 2, keys => { pgbench_accounts => 'aid', pgbench_tellers => 'tid', pgbench_branches => 'bid',
+			pgbench_history => 'aid' },
+		script => <<'SCRIPT' =~ s/SCALE/$Bench::Load::SCALE/gr },
+\set a 2 * random(1, 50000 * SCALE) - :side
+\set t 2 * random(1, 5 * SCALE) - :side
+\set b 2 * random(1, SCALE / 2) - :side
+\set d random(-5000, 5000)
+WITH account AS (UPDATE pgbench_accounts SET abalance = abalance + :d WHERE aid = :a),
+	teller AS (UPDATE pgbench_tellers SET tbalance = tbalance + :d WHERE tid = :t),
+	branch AS (UPDATE pgbench_branches SET bbalance = bbalance + :d WHERE bid = :b)
+INSERT INTO pgbench_history (tid, bid, aid, delta, mtime) VALUES (:t, :b, :a, :d, clock_timestamp());
+SCRIPT
 	wide => {
 		title => 'wide rows', tables => ['wide'], transactions => 6000, clients => 4,
 		# The bodies are random, so that neither TOAST nor a wire gains much by compression.
@@ -76,25 +113,21 @@ SCRIPT
 sub measure
 {
 	my ($group, $found, $load) = @_;
-	my ($origin, $receiver) = @{ $group->{clusters} };
+	my ($receiver, @writers) = ($group->{receivers}[0], Bench::Load::writers($group));
 	my ($title, $count) = @$load{qw(title transactions)};
 	my $way = ($group->{system}->ways)[-1];
+	my ($applied, $watch);
 
-	my $first = Bench::Measures::hold($group, $way);
+	my $first = max(map { Bench::Measures::hold({ %$group, origin => $_ }, $way) } @writers);
 	disk_set($group, $load->{slow});
 	my ($written, $client_us) = backlog_write($group, $load);
-	my $last = Bench::Load::mark($origin);
-	$way->[2]->($receiver, $origin);
+	my @last = Bench::Load::writers_settle($group);
+	$way->[2]->($receiver, $_) foreach @writers;
 	die "the receiver was not kept back\n" if $receiver->sql("SELECT count(*) FROM marker WHERE id >= $first");
 
-	my $watch = Bench::Watch->new($group->{system}, $receiver);
-	my $begun = now();
-	$way->[3]->($receiver, $origin);
-	Bench::Load::arrived($last, undef, $receiver);
-	my $applied = now() - $begun;
-	$watch->end;
+	commits_count($group, $found, $title, sub { ($applied, $watch) = backlog_apply($group, $way, @last) });
 	disk_set($group, 0);
-	table_compare($group, $_) foreach @{ $load->{tables} };
+	tables_compare($group, $load);
 
 	$found->($title, 'written', 'tx/s', $count / $written) if $written;
 	$found->($title, 'applied', 'tx/s', $count / $applied);
@@ -114,22 +147,52 @@ sub measure
 sub backlog_write
 {
 	my ($group, $load) = @_;
-	my $origin = $group->{origin};
+	my @writers = Bench::Load::writers($group);
 
 	if ($load->{write})
 	{
 		$load->{write}->($group, $load->{transactions});
 		return;
 	}
-	my $watch = Bench::Watch->new($group->{system}, $origin);
-	my ($count, $tps) = Bench::Load::pgbench_end(
-		Bench::Load::pgbench_start($group, $origin, '-M', 'prepared', '--max-tries', 9,
-			'-f', Bench::Load::script($group, $load->{script}),
-			'-c', $load->{clients}, '-t', $load->{transactions} / $load->{clients}));
+	my $watch = Bench::Watch->new($group->{system}, @writers);
+	my @options = ('-M', 'prepared', '--max-tries', 9, '-f', Bench::Load::script($group, $load->{script}),
+		'-c', $load->{clients} / @writers, '-t', $load->{transactions} / $load->{clients});
+	my @running = map { Bench::Load::pgbench_start($group, $writers[$_], @options, '-D', "side=$_") } keys @writers;
+	my @ended = map { [ Bench::Load::pgbench_end($_) ] } @running;
+	my $count = sum0(map { $_->[0] } @ended);
 	die "only $count transactions were written\n" if $count != $load->{transactions};
-	Bench::Load::clients_gone($origin);
+	Bench::Load::clients_gone($_) foreach @writers;
 	$watch->end;
-	return ($count / $tps, $watch->clients($origin->{name}));
+	return (max(map { $_->[0] / $_->[1] } @ended), sum0(map { $watch->clients($_->{name}) } @writers));
+}
+
+# Let the receiver apply until it has these markers. Return the seconds, and a watch of that time.
+sub backlog_apply
+{
+	my ($group, $way, @markers) = @_;
+	my $receiver = $group->{receivers}[0];
+	my $watch = Bench::Watch->new($group->{system}, $receiver);
+	my $begun = now();
+
+	$way->[3]->($receiver, $_) foreach Bench::Load::writers($group);
+	Bench::Load::arrived($_, undef, $receiver) foreach @markers;
+	my $seconds = now() - $begun;
+	$watch->end;
+	return ($seconds, $watch);
+}
+
+# Run a function. Report how the receiver commits meanwhile, if the system counts that.
+sub commits_count
+{
+	my ($group, $found, $title, $run) = @_;
+	my ($system, $receiver) = ($group->{system}, $group->{receivers}[0]);
+
+	return $run->() if !$system->can('commit_totals');
+	my @before = $system->commit_totals($receiver);
+	$run->();
+	my ($transactions, $commits, $parallel) = map { $_ - shift @before } $system->commit_totals($receiver);
+	$found->($title, 'shared', 'tx/commit', $transactions / $commits);
+	$found->($title, 'parallel', '% of commits', 100 * $parallel / $commits);
 }
 
 # Turn the delay of slow_disk.c on or off. The servers look for the file in their data directory.
@@ -139,10 +202,25 @@ sub disk_set
 	$_->run($slow ? 'touch' : ('rm', '-f'), "$_->{data}/slow_disk") foreach @{ $group->{clusters} };
 }
 
+# Check that the receiver has the rows of each writer.
+sub tables_compare
+{
+	my ($group, $load) = @_;
+	my @writers = Bench::Load::writers($group);
+
+	foreach my $table (@{ $load->{tables} })
+	{
+		my $key = $load->{keys}{$table};
+		table_compare({ %$group, origin => $writers[$_] }, $table, $key && "$key % 2 = $_") foreach keys @writers;
+	}
+}
+
+# Check that the receiver has the origin's rows of a table, or those that meet a condition.
 sub table_compare
 {
-	my ($group, $table) = @_;
-	my ($here, $there) = map { $_->sql("SELECT sum(hash_record(t)) FROM $table t") } @{ $group->{clusters} };
+	my ($group, $table, $condition) = @_;
+	my $query = "SELECT sum(hash_record(t)) FROM $table t WHERE " . ($condition // 'true');
+	my ($here, $there) = map { $_->sql($query) } $group->{origin}, $group->{receivers}[0];
 	die "table $table differs on the receiver\n" if $here ne $there;
 }
 

@@ -1,6 +1,7 @@
 # Bench::Load: what clients do to a group of clusters: pgbench, backlogs, probes.
 #
-# A group is a hash: system, origin, receivers, clusters (all of them), work, bin.
+# A group is a hash: system, origin, receivers, clusters (all of them), work, bin. If a second
+# cluster writes, too, it is second_writer, and is not among the receivers.
 package Bench::Load;
 
 use strict;
@@ -101,6 +102,23 @@ sub caught_up
 {
 	my ($group, $meanwhile) = @_;
 	arrived(mark($group->{origin}), $meanwhile, @{ $group->{receivers} });
+}
+
+# Return the clusters whose changes the first receiver gets.
+sub writers
+{
+	my ($group) = @_;
+	return ($group->{origin}, $group->{second_writer} // ());
+}
+
+# Write a marker on each writer, and return the markers. In a mesh, wait until each writer has all.
+sub writers_settle
+{
+	my ($group) = @_;
+	my @markers = map { mark($_) } writers($group);
+
+	arrived($_, undef, writers($group)) foreach $group->{system}->can('mesh') ? @markers : ();
+	return @markers;
 }
 
 # A backlog of one-row transactions, written by one session as fast as it can: nobody waits for

@@ -66,11 +66,10 @@ sub schema_measure
 	my $title = "$schema tables";
 	my %load = (title => $title, tables => [ map { "$schema.$_" } @TABLES ], transactions => $TRANSACTIONS,
 		write => sub { Bench::Load::backlog(@_, "PERFORM $schema.work();", '') });
-	my $rate;
 
 	$_->sql('CHECKPOINT') foreach @{ $group->{clusters} };
-	commits_count($group, $found, $title, sub { $rate = Bench::KeepUp::measure($group, $found, \%load) });
-	commits_count($group, $found, "$title, live with pauses", sub { live_run($group, $schema) });
+	my $rate = Bench::KeepUp::measure($group, $found, \%load);
+	Bench::KeepUp::commits_count($group, $found, "$title, live with pauses", sub { live_run($group, $schema) });
 	return $rate;
 }
 
@@ -106,22 +105,6 @@ sub live_run
 	Bench::Load::pgbench_end($clients);
 	Bench::Load::caught_up($group);
 	Bench::KeepUp::table_compare($group, "$schema.$_") foreach @TABLES;
-}
-
-# Report how the receiver commits while a function runs.
-sub commits_count
-{
-	my ($group, $found, $title, $run) = @_;
-	my $totals = sub {
-		map { $group->{receivers}[0]->sql("SELECT $_ FROM replp2p.stat_apply") }
-			qw(transactions_applied commits_applied parallel_commits);
-	};
-
-	my @before = $totals->();
-	$run->();
-	my ($transactions, $commits, $parallel) = map { $_ - shift @before } $totals->();
-	$found->($title, 'shared', 'tx/commit', $transactions / $commits);
-	$found->($title, 'parallel', '% of commits', 100 * $parallel / $commits);
 }
 
 1;

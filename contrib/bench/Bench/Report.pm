@@ -103,6 +103,7 @@ our @SECTIONS = (
 		'drain, one row, origin cpu', 'drain, TPC-B, origin cpu', 'bulk visible',
 		'bulk, apply before commit' ],
 	[ 'Keeping up', map { ($_, "$_, receiver cpu") } 'slow disk', 'eight indexes', 'catch-up, TPC-B', 'wide rows' ],
+	[ 'Keeping up with two writers', map { ($_, "$_, receiver cpu") } 'slow disk, two writers', 'catch-up, two writers' ],
 	[ 'Real schemas', (map { ($_, "$_, receiver cpu", "$_, live with pauses") } 'simple tables', 'mixed tables'),
 		'mixed tables, by simple ones' ],
 	[ 'Commit to visible', 'latency', 'latency, 2000 tx/s', 'latency, half load', 'latency, half load, origin cpu',

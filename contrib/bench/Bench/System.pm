@@ -63,7 +63,11 @@ sub set_up { my ($self, $origin) = @_; die "not given\n" }
 # will reach it. others: the receivers that there are.
 sub add_peer { my ($self, $origin, $receiver, @others) = @_; die "not given\n" }
 
-# The same for clusters with tables and no rows that all accept writes, each to all others.
+# Make an empty cluster a second writer: it gets the origin's rows, and the receiver gets its changes.
+# The two writers follow each other only if the system has a mesh. A system that cannot leaves it out.
+# sub add_writer { my ($self, $origin, $writer, $receiver) = @_ }
+
+# Like add_peer, for clusters with tables and no rows that all accept writes, each to all others.
 # A system that cannot do it leaves it out (can('mesh')) and says why.
 sub no_mesh { return 'it has none' }
 
@@ -77,6 +81,10 @@ sub role { my ($self, $process) = @_; return undef }
 
 # Let the commits of the origin wait for either of two receivers. A system that cannot leaves it out.
 # sub quorum_set { my ($self, $origin, @receivers) = @_ }
+
+# The transactions that a receiver has applied, its local commits for them, and how many of these
+# commits were parallel. A system that commits each transaction separately leaves it out.
+# sub commit_totals { my ($self, $receiver) = @_ }
 
 # Roles that write what is replicated into tables.
 sub applies { my ($self, $role) = @_; return $role =~ /^apply/ }

@@ -24,12 +24,36 @@ sub set_up
 sub add_peer
 {
 	my ($self, $origin, $receiver) = @_;
-	my $options = $self->options;
 
 	$receiver->schema_from($origin);
-	$receiver->sql(sprintf("CREATE SUBSCRIPTION from_a_to_%s CONNECTION '%s' PUBLICATION everything%s",
-		$receiver->{name}, $origin->dsn, $options && " WITH ($options)"));
+	$self->subscribe($origin, $receiver);
+}
+
+# The second publisher subscribes to the first only for the initial copy.
+sub add_writer
+{
+	my ($self, $origin, $writer, $receiver) = @_;
+
+	$self->add_peer($origin, $writer);
+	$writer->sql('DROP SUBSCRIPTION ' . subscription($writer, $origin));
+	$self->set_up($writer);
+	$self->subscribe($writer, $receiver, 'copy_data = false');
+}
+
+sub subscribe
+{
+	my ($self, $origin, $receiver, @more) = @_;
+	my $options = join ', ', $self->options || (), @more;
+
+	$receiver->sql(sprintf("CREATE SUBSCRIPTION %s CONNECTION '%s' PUBLICATION everything%s",
+		subscription($receiver, $origin), $origin->dsn, $options && " WITH ($options)"));
 	$receiver->poll($READY, 'initial copy');
+}
+
+sub subscription
+{
+	my ($receiver, $origin) = @_;
+	return "from_$origin->{name}_to_$receiver->{name}";
 }
 
 sub no_mesh { return 'PostgreSQL 15 has no origin = none: both ways would go round for ever (16 has)' }
@@ -46,9 +70,9 @@ sub role
 sub ways
 {
 	return [ '',
-		sub { $_[0]->sql("ALTER SUBSCRIPTION from_a_to_$_[0]{name} DISABLE"); idle($_[1]) },
+		sub { $_[0]->sql('ALTER SUBSCRIPTION ' . subscription(@_) . ' DISABLE'); idle($_[1]) },
 		sub { },
-		sub { $_[0]->sql("ALTER SUBSCRIPTION from_a_to_$_[0]{name} ENABLE") } ];
+		sub { $_[0]->sql('ALTER SUBSCRIPTION ' . subscription(@_) . ' ENABLE') } ];
 }
 
 # A disabled subscription's worker ends at its leisure.

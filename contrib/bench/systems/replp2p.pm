@@ -42,6 +42,20 @@ sub add_peer
 	$self->ready($receiver);
 }
 
+sub add_writer
+{
+	my ($self, $origin, $writer) = @_;
+	$self->add_peer($origin, $writer);
+}
+
+sub commit_totals
+{
+	my ($self, $receiver) = @_;
+	my ($row) = $receiver->{session}->query(
+		'SELECT transactions_applied, commits_applied, parallel_commits FROM replp2p.stat_apply');
+	return @$row;
+}
+
 sub donors_set
 {
 	my ($self, $cluster, $donors) = @_;
