@@ -14,10 +14,12 @@ use List::Util qw(max min);
 
 use lib dirname(__FILE__), dirname(__FILE__) . '/../torture';
 
+use Bench::Beside;
 use Bench::Bytes;
 use Bench::Cluster;
 use Bench::Differences;
 use Bench::Flow;
+use Bench::HotRows;
 use Bench::KeepUp;
 use Bench::Large;
 use Bench::Measures;
@@ -42,7 +44,7 @@ my @MEASURES = (
 	[ memory => 0, \&Bench::Measures::memory ]);
 my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, @Bench::Bytes::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
 	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'further_node', 'placement', 'schema', 'schema_far', 'flow',
-	'large', 'real_schema', 'objects');
+	'large', 'real_schema', 'objects', 'hot_rows', 'beside_deletes', 'beside_bulk');
 
 my %option = (
 	systems => 'native,pglogical,replp2p', peers => '1,2,4,8', measures => join(',', @ALL));
@@ -70,6 +72,7 @@ my @systems = map { Bench::System->load($_) } split /,/, $option{systems};
 if ($option{packages})
 {
 	print "$_\n" foreach map { $_->packages($option{packages}) } @systems;
+	print "sysbench\n" if $wanted{hot_rows} && !$option{profile};
 	exit 0;
 }
 
@@ -145,7 +148,8 @@ sub group_one_way
 	return group_follow(group_make($system, $count));
 }
 
-# Have the receivers of a group follow its origin. create: SQL that makes tables instead of pgbench's.
+# Have the receivers of a group follow its origin. create makes tables instead of pgbench's: it is
+# SQL, or a function of the group.
 sub group_follow
 {
 	my ($group, $create) = @_;
@@ -155,7 +159,8 @@ sub group_follow
 	$origin->{session}->query($Bench::Cluster::TABLES);
 	if ($create)
 	{
-		$origin->{session}->query($_) foreach $create, 'VACUUM (FREEZE, ANALYZE)';
+		ref $create ? $create->($group) : $origin->{session}->query($create);
+		$origin->sql('VACUUM (FREEZE, ANALYZE)');
 	}
 	else
 	{
@@ -189,7 +194,7 @@ sub group_two_writers
 	group_follow($group, $create);
 	$group->{system}->add_writer($origin, $writer, $receiver);
 	$writer->sql('VACUUM (FREEZE, ANALYZE)');    # as on the origin
-	Bench::Load::arrived($_, undef, $receiver) foreach Bench::Load::writers_settle($group);
+	Bench::Load::writers_caught_up($group);
 	return $group;
 }
 
@@ -427,6 +432,21 @@ sub round_run
 		my $load = $Bench::KeepUp::LOAD{$name};
 		turn($_, 1, $round, sub { group_for_load($_[0], $load) }, [ $name => sub { Bench::KeepUp::measure(@_[ 0, 2 ], $load) } ])
 			foreach grep { $_->ways && (!$load->{writers} || $_->can('add_writer')) } @order;
+	}
+	foreach my $load ($wanted{hot_rows} ? @Bench::HotRows::LOADS : ())
+	{
+		turn($_, 1, $round, sub { group_for_load($_[0], $load) }, [ hot_rows => sub { Bench::KeepUp::measure(@_[ 0, 2 ], $load) } ])
+			foreach grep { $_->ways } @order;
+	}
+	foreach my $system ($wanted{beside_deletes} ? grep { $_->ways && $_->receivers_write } @order : ())
+	{
+		turn($system, 1, $round, sub { group_for_load($_[0], { create => $Bench::Beside::CREATE }) },
+			[ beside_deletes => \&Bench::Beside::deletes ]);
+	}
+	foreach my $system ($wanted{beside_bulk} ? grep { $_->can('add_writer') } @order : ())
+	{
+		turn($system, 1, $round, sub { group_for_load($_[0], { writers => 2, create => sub { } }) },
+			[ beside_bulk => \&Bench::Beside::bulk ]);
 	}
 	foreach my $name (grep { $wanted{$_} } @Bench::Bytes::NAMES)
 	{

@@ -34,6 +34,8 @@ SQL
 #
 # With two `writers`, the transactions and clients are those of both together. The script has the
 # variable `side`, which is 0 or 1. `keys` names the column of each table that is even or odd.
+#
+# `around_apply` gets a function that lets the receiver catch up, and must call it.
 our %LOAD = (
 	slow_disk => {
 		title => 'slow disk', tables => ['large'], transactions => 2400, clients => 16, slow => 1,
@@ -125,12 +127,14 @@ sub measure
 	$way->[2]->($receiver, $_) foreach @writers;
 	die "the receiver was not kept back\n" if $receiver->sql("SELECT count(*) FROM marker WHERE id >= $first");
 
-	commits_count($group, $found, $title, sub { ($applied, $watch) = backlog_apply($group, $way, @last) });
+	my $apply = sub { ($applied, $watch) = backlog_apply($group, $way, @last) };
+	commits_count($group, $found, $title, sub { $load->{around_apply} ? $load->{around_apply}->($apply) : $apply->() });
 	disk_set($group, 0);
 	tables_compare($group, $load);
 
 	$found->($title, 'written', 'tx/s', $count / $written) if $written;
 	$found->($title, 'applied', 'tx/s', $count / $applied);
+	$found->($title, 'busiest', 'tx/CPU second', $count / $watch->busiest_seconds($receiver->{name}));
 	if ($load->{slow})
 	{
 		$found->($title, 'time', 'apply/write', $applied / $written);

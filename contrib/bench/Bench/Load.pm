@@ -121,6 +121,13 @@ sub writers_settle
 	return @markers;
 }
 
+# Wait until the first receiver has the changes of all writers.
+sub writers_caught_up
+{
+	my ($group) = @_;
+	arrived($_, undef, $group->{receivers}[0]) foreach writers_settle($group);
+}
+
 # A backlog of one-row transactions, written by one session as fast as it can: nobody waits for
 # the disk at each commit, and the last one waits for all.
 sub backlog_one_row

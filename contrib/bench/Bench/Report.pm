@@ -104,6 +104,9 @@ our @SECTIONS = (
 		'bulk, apply before commit' ],
 	[ 'Keeping up', map { ($_, "$_, receiver cpu") } 'slow disk', 'eight indexes', 'catch-up, TPC-B', 'wide rows' ],
 	[ 'Keeping up with two writers', map { ($_, "$_, receiver cpu") } 'slow disk, two writers', 'catch-up, two writers' ],
+	[ 'Hot rows', map { ($_, "$_, receiver cpu") } 'hot rows, sysbench', 'hot rows, TPC-C' ],
+	[ 'Inserts beside a local client', map { ($_, "$_, receiver cpu") } 'beside updates', 'beside deletes', 'beside a trigger' ],
+	[ 'A large transaction', 'bulk of two writers, live', 'bulk of two writers, stored' ],
 	[ 'Real schemas', (map { ($_, "$_, receiver cpu", "$_, live with pauses") } 'simple tables', 'mixed tables'),
 		'mixed tables, by simple ones' ],
 	[ 'Commit to visible', 'latency', 'latency, 2000 tx/s', 'latency, half load', 'latency, half load, origin cpu',
@@ -153,7 +156,7 @@ sub lines
 			my @found = map { $self->median($measure, $role, $_, $peers) } @systems;
 			next if !grep { defined } @found;
 			# roles that do nothing: the CSV has them
-			next if $role eq 'launcher' || ($role ne '' && !grep { defined && $_ >= 0.05 } @found);
+			next if $role eq 'launcher' || ($role ne '' && $role ne 'parallel' && !grep { defined && $_ >= 0.05 } @found);
 			my $base = $found[0] // $self->median($compared, $role, $systems[0], $peers);
 			my @ratios = map { $base && defined ? sprintf('%.2f', $_ / $base) : '-' } @found[ 1 .. $#found ];
 			push @lines, [ $measure, $role, $peers, $unit{"$peers $role"}, (map { number($_) } @found), @ratios ];

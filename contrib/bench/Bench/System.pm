@@ -86,6 +86,9 @@ sub role { my ($self, $process) = @_; return undef }
 # commits were parallel. A system that commits each transaction separately leaves it out.
 # sub commit_totals { my ($self, $receiver) = @_ }
 
+# Can clients write on a receiver?
+sub receivers_write { return 1 }
+
 # Roles that write what is replicated into tables.
 sub applies { my ($self, $role) = @_; return $role =~ /^apply/ }
 

@@ -238,6 +238,15 @@ sub cpu
 	return \%cpu;
 }
 
+# The most seconds of CPU that a single process has used to apply on a cluster, even if it has ended.
+sub busiest_seconds
+{
+	my ($self, $name) = @_;
+	my $seen = $self->{$name};
+	my @pids = grep { $self->{system}->applies($seen->{role}{$_}) } keys %{ $seen->{last} };
+	return max(map { $seen->{last}{$_} - ($seen->{first}{$_} // 0) } @pids) / 1e9;
+}
+
 # Seconds of CPU that a role has used on a cluster by now, of processes that are known.
 sub seconds_now
 {

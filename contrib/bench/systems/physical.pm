@@ -7,6 +7,7 @@ use warnings;
 use parent -norequire, 'Bench::System';
 
 sub set_up { }
+sub receivers_write { return 0 }
 
 # A standby begins as a copy of the origin.
 sub add_peer
