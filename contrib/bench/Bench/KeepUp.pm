@@ -19,7 +19,7 @@ use Bench::Watch;
 
 *now = \&Bench::Cluster::now;
 
-our @NAMES = qw(slow_disk indexes catch_up wide slow_disk_two catch_up_two);
+our @NAMES = qw(slow_disk indexes catch_up wide slow_disk_two catch_up_two paced_two);
 
 my @PGBENCH = map { "pgbench_$_" } qw(accounts tellers branches history);
 my $LARGE = <<'SQL';
@@ -111,6 +111,10 @@ INSERT INTO wide SELECT nextval('item_id'), 0, body FROM wide WHERE id = :c;
 COMMIT;
 SCRIPT
 
+# A writer at full speed lags behind the other, so that dependencies are rare. At this rate for each
+# writer, both keep up, and capture does not wait to fill its batches.
+$LOAD{paced_two} = { %{ $LOAD{catch_up_two} }, title => 'catch-up, two paced writers', transactions => 16_000, rate => 450 };
+
 # Take the measure of one load, in a group that has its tables. Returns the rate of apply.
 sub measure
 {
@@ -160,7 +164,8 @@ sub backlog_write
 	}
 	my $watch = Bench::Watch->new($group->{system}, @writers);
 	my @options = ('-M', 'prepared', '--max-tries', 9, '-f', Bench::Load::script($group, $load->{script}),
-		'-c', $load->{clients} / @writers, '-t', $load->{transactions} / $load->{clients});
+		'-c', $load->{clients} / @writers, '-t', $load->{transactions} / $load->{clients},
+		$load->{rate} ? ('-R', $load->{rate}) : ());
 	my @running = map { Bench::Load::pgbench_start($group, $writers[$_], @options, '-D', "side=$_") } keys @writers;
 	my @ended = map { [ Bench::Load::pgbench_end($_) ] } @running;
 	my $count = sum0(map { $_->[0] } @ended);
