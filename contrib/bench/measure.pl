@@ -14,10 +14,12 @@ use List::Util qw(max min);
 
 use lib dirname(__FILE__), dirname(__FILE__) . '/../torture';
 
+use Bench::Beside;
 use Bench::Bytes;
 use Bench::Cluster;
 use Bench::Differences;
 use Bench::Flow;
+use Bench::HotRows;
 use Bench::KeepUp;
 use Bench::Large;
 use Bench::Measures;
@@ -42,7 +44,7 @@ my @MEASURES = (
 	[ memory => 0, \&Bench::Measures::memory ]);
 my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, @Bench::Bytes::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
 	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'further_node', 'placement', 'schema', 'schema_far', 'flow',
-	'large', 'real_schema', 'objects');
+	'large', 'real_schema', 'objects', 'hot_rows', 'beside_deletes', 'beside_bulk');
 
 my %option = (
 	systems => 'native,pglogical,replp2p', peers => '1,2,4,8', measures => join(',', @ALL));
@@ -70,6 +72,7 @@ my @systems = map { Bench::System->load($_) } split /,/, $option{systems};
 if ($option{packages})
 {
 	print "$_\n" foreach map { $_->packages($option{packages}) } @systems;
+	print "sysbench\n" if $wanted{hot_rows} && !$option{profile};
 	exit 0;
 }
 
@@ -145,17 +148,19 @@ sub group_one_way
 	return group_follow(group_make($system, $count));
 }
 
-# Have the clusters of a group follow the first. create: SQL that makes tables instead of pgbench's.
+# Have the receivers of a group follow its origin. create makes tables instead of pgbench's: it is
+# SQL, or a function of the group.
 sub group_follow
 {
 	my ($group, $create) = @_;
 	my $system = $group->{system};
-	my ($origin, @receivers) = @{ $group->{clusters} };
+	my ($origin, @receivers) = ($group->{origin}, @{ $group->{receivers} });
 
 	$origin->{session}->query($Bench::Cluster::TABLES);
 	if ($create)
 	{
-		$origin->{session}->query($_) foreach $create, 'VACUUM (FREEZE, ANALYZE)';
+		ref $create ? $create->($group) : $origin->{session}->query($create);
+		$origin->sql('VACUUM (FREEZE, ANALYZE)');
 	}
 	else
 	{
@@ -168,13 +173,29 @@ sub group_follow
 }
 
 # One origin and one receiver, for a load of Bench::KeepUp or Bench::Bytes. A leader needs two.
+# A load with two writers has a third cluster, too.
 sub group_for_load
 {
 	my ($system, $load) = @_;
 	my %slow = (buffers_mb => 8, conf => $system->conf . "fsync = off\n",
 		environment => { LD_PRELOAD => library('slow_disk'), SLOW_DISK => 'slow_disk' });
+	my $group = group_make($system, $load->{leads} || $load->{writers} ? 2 : 1, $load->{slow} ? %slow : ());
 
-	return group_follow(group_make($system, $load->{leads} ? 2 : 1, $load->{slow} ? %slow : ()), $load->{create});
+	return $load->{writers} ? group_two_writers($group, $load->{create}) : group_follow($group, $load->{create});
+}
+
+# Of three clusters, have the second follow the two others. create: as for group_follow.
+sub group_two_writers
+{
+	my ($group, $create) = @_;
+	my ($origin, $receiver, $writer) = @{ $group->{clusters} };
+
+	$group->{second_writer} = pop @{ $group->{receivers} };
+	group_follow($group, $create);
+	$group->{system}->add_writer($origin, $writer, $receiver);
+	$writer->sql('VACUUM (FREEZE, ANALYZE)');    # as on the origin
+	Bench::Load::writers_caught_up($group);
+	return $group;
 }
 
 # Start the wires between the clusters of a group.
@@ -410,7 +431,22 @@ sub round_run
 	{
 		my $load = $Bench::KeepUp::LOAD{$name};
 		turn($_, 1, $round, sub { group_for_load($_[0], $load) }, [ $name => sub { Bench::KeepUp::measure(@_[ 0, 2 ], $load) } ])
+			foreach grep { $_->ways && (!$load->{writers} || $_->can('add_writer')) } @order;
+	}
+	foreach my $load ($wanted{hot_rows} ? @Bench::HotRows::LOADS : ())
+	{
+		turn($_, 1, $round, sub { group_for_load($_[0], $load) }, [ hot_rows => sub { Bench::KeepUp::measure(@_[ 0, 2 ], $load) } ])
 			foreach grep { $_->ways } @order;
+	}
+	foreach my $system ($wanted{beside_deletes} ? grep { $_->ways && $_->receivers_write } @order : ())
+	{
+		turn($system, 1, $round, sub { group_for_load($_[0], { create => $Bench::Beside::CREATE }) },
+			[ beside_deletes => \&Bench::Beside::deletes ]);
+	}
+	foreach my $system ($wanted{beside_bulk} ? grep { $_->can('add_writer') } @order : ())
+	{
+		turn($system, 1, $round, sub { group_for_load($_[0], { writers => 2, create => sub { } }) },
+			[ beside_bulk => \&Bench::Beside::bulk ]);
 	}
 	foreach my $name (grep { $wanted{$_} } @Bench::Bytes::NAMES)
 	{
