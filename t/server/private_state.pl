@@ -58,6 +58,40 @@ SQL
 		like($g->sql_as('postgres', 'a', $_), $refused, $_)
 		  foreach "INSERT INTO t VALUES (2, $unreadable)", "UPDATE t SET v = $unreadable";
 	},
+	'check_options: an update that changes a key or a partition is noticed, whichever way it takes' => sub {
+		my ($g) = @_;
+		my $n = 0;
+
+		$g->ddl(<<'SQL');
+CREATE TABLE plain (id int PRIMARY KEY, v int); CREATE TABLE fired (LIKE plain INCLUDING ALL);
+CREATE TABLE parted (LIKE plain INCLUDING ALL) PARTITION BY RANGE (id);
+CREATE TABLE low PARTITION OF parted FOR VALUES FROM (0) TO (100); CREATE TABLE high PARTITION OF parted DEFAULT;
+CREATE FUNCTION move() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN new.id := new.id + 100; RETURN new; END';
+CREATE TRIGGER move BEFORE UPDATE ON fired FOR EACH ROW EXECUTE FUNCTION move();
+CREATE TRIGGER move BEFORE UPDATE ON low FOR EACH ROW EXECUTE FUNCTION move()
+SQL
+		foreach my $case (
+			[ plain => 'UPDATE plain SET id = id + 100 WHERE id = N' ],
+			[ plain => 'INSERT INTO plain VALUES (N) ON CONFLICT (id) DO UPDATE SET id = N + 100' ],
+			[ fired => 'UPDATE fired SET v = 1 WHERE id = N' ],
+			[ fired => 'INSERT INTO fired VALUES (N) ON CONFLICT (id) DO UPDATE SET v = 1' ],
+			[ parted => 'UPDATE parted SET v = 1 WHERE id = N' ])
+		{
+			my ($table, $update) = @$case;
+			my $capture = $g->pid('b', 'capture');
+
+			$n++;
+			$g->sql('b', 'SELECT replp2p.pause_apply()');
+			$g->sql('a', "INSERT INTO $table VALUES ($n)");
+			$g->captured('b');
+			kill 'STOP', $capture;
+			$g->sql('b', "INSERT INTO $table VALUES ($n);" . $update =~ s/\bN\b/$n/gr . '; SELECT replp2p.resume_apply()');
+			ok($g->waits_for_capture('b'), $update);
+			kill 'CONT', $capture;
+			$g->sync;
+		}
+		$g->same($_) foreach qw(plain fired parted);
+	},
 	'row_routing: the guards see each row that goes to a partition' => sub {
 		my ($g) = @_;
 

@@ -181,6 +181,7 @@ rp_routing_watch_moves(EState *estate, ResultRelInfo *partition, RpRowVisitor vi
 	Detour *detour = detour_make(estate, bound_evaluate, visit, arg);
 
 	detour->partition = partition;
+	detour->bound = partition->ri_PartitionCheckExpr; /* that of an earlier call, or NULL */
 	partition->ri_PartitionCheckExpr = &detour->ours.pi_state;
 }
 

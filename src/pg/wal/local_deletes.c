@@ -40,8 +40,10 @@
  * announcement only costs time, but a missing one can make nodes diverge.
  *
  *	  - DELETE, MERGE and statements with modifying CTEs: their result relations;
- *	  - UPDATE, also that of ON CONFLICT: the result relations whose replica identity it may change,
- *	    whose rows it may move to another partition, or that have BEFORE UPDATE row triggers;
+ *	  - UPDATE, also that of ON CONFLICT: a table in which it changes a replica identity, or from
+ *	    which it moves a row to another partition. If the statement or a trigger can do that, each
+ *	    new row is compared with its old one. So a trigger that only sets updated_at announces
+ *	    nothing;
  *	  - TRUNCATE: every table;
  *	  - transactions that began before the database was a node: every table;
  *	  - transactions under a replication origin that do not belong to our workers: every table;
@@ -76,6 +78,7 @@
 #include "replication/logicalworker.h"
 #include "replication/origin.h"
 #include "tcop/utility.h"
+#include "utils/datum.h"
 #include "utils/rel.h"
 #include "utils/relcache.h"
 
@@ -85,7 +88,9 @@
 #include "query/catalog.h"
 #include "query/partition_bound.h"
 #include "server/callbacks.h"
+#include "server/check_options.h"
 #include "server/compat_origins.h"
+#include "server/row_routing.h"
 #include "support/atomic_max.h"
 #include "wal/local_deletes.h"
 
@@ -224,25 +229,80 @@ rp_deletes_pending(RpNode *node, Oid table)
 	return rp_deletes_since(node, table, rp_captured_lsn(node));
 }
 
-/* May an update of these columns change the replica identity or the partition of a row? */
-static bool
-update_may_change_key(ResultRelInfo *target, EState *estate)
+/* A table in which an update may change keys. In the memory of its statement. */
+typedef struct KeyWatch
+{
+	const ResultRelInfo *table;
+	/* those of the replica identity and the partition bound, numbered as in a plan */
+	Bitmapset *columns;
+} KeyWatch;
+
+/* An RpRowVisitor for a row that moves to another partition. */
+static void
+row_moves(void *watch, TupleTableSlot *row)
+{
+	rp_deletes_announce(RelationGetRelid(((KeyWatch *) watch)->table->ri_RelationDesc));
+}
+
+/* An RpRowVisitor for the new row of an update. A key with other bytes counts as changed. */
+static void
+key_compare(void *arg, TupleTableSlot *row)
+{
+	KeyWatch *watch = arg;
+	TupleTableSlot *old = rp_check_options_old_row(watch->table);
+	bool is_same = old != NULL;
+
+	for (int bit = -1; is_same && (bit = bms_next_member(watch->columns, bit)) >= 0;)
+	{
+		int attno = bit + FirstLowInvalidHeapAttributeNumber;
+		Form_pg_attribute column = TupleDescAttr(row->tts_tupleDescriptor, attno - 1);
+		bool was_null;
+		bool is_null;
+		Datum before = slot_getattr(old, attno, &was_null);
+		Datum after = slot_getattr(row, attno, &is_null);
+
+		is_same = was_null == is_null &&
+				  (is_null || datum_image_eq(before, after, column->attbyval, column->attlen));
+	}
+	if (!is_same)
+		row_moves(watch, row);
+}
+
+/* Announce a table as soon as a statement changes the key or the partition of one of its rows. */
+static void
+updates_watch(ResultRelInfo *target, EState *estate)
 {
 	Relation rel = target->ri_RelationDesc;
 	Bitmapset *updated = ExecGetAllUpdatedCols(target, estate);
+	bool has_trigger = target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_update_before_row;
+	bool is_full = rel->rd_rel->relreplident == REPLICA_IDENTITY_FULL;
+	MemoryContext old;
 	Bitmapset *key;
-	bool changes;
+	KeyWatch *watch;
 
 	if (bms_is_empty(updated))
-		return false; /* an INSERT without ON CONFLICT DO UPDATE */
-	if (rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE ||
-		rel->rd_rel->relreplident == REPLICA_IDENTITY_FULL ||
-		(target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_update_before_row))
-		return true;
-	key = RelationGetIndexAttrBitmap(rel, INDEX_ATTR_BITMAP_IDENTITY_KEY);
-	changes = bms_overlap(key, updated) || bms_overlap(rp_bound_columns(rel), updated);
-	bms_free(key);
-	return changes;
+		return; /* an INSERT without ON CONFLICT DO UPDATE */
+	if (rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE)
+		rp_deletes_announce(InvalidOid); /* the partitions of an upsert are not known yet */
+	if (rel->rd_rel->relkind != RELKIND_RELATION)
+		return;
+	old = MemoryContextSwitchTo(estate->es_query_cxt);
+	key = RelationGetIndexAttrBitmap(rel, is_full ? INDEX_ATTR_BITMAP_PRIMARY_KEY
+												  : INDEX_ATTR_BITMAP_IDENTITY_KEY);
+	watch = palloc_object(KeyWatch);
+	*watch = (KeyWatch) {target, bms_union(key, rp_bound_columns(rel))};
+	MemoryContextSwitchTo(old);
+	/* the whole row identifies it, so each update removes one */
+	if (is_full && bms_is_empty(key))
+	{
+		rp_deletes_announce(RelationGetRelid(rel));
+		return;
+	}
+	if (!has_trigger && !bms_overlap(watch->columns, updated))
+		return;
+	rp_check_options_add_update(estate, target, key_compare, watch);
+	if (rel->rd_rel->relispartition)
+		rp_routing_watch_moves(estate, target, row_moves, watch);
 }
 
 /* Announce the tables from which a started statement may delete. */
@@ -271,8 +331,10 @@ announce_statement(QueryDesc *query)
 			continue;
 		if (partitioned && query->operation == CMD_UPDATE && !deletes)
 			continue; /* its partitions are in the list, too */
-		if (deletes || update_may_change_key(target, estate))
+		if (deletes)
 			rp_deletes_announce(partitioned ? InvalidOid : RelationGetRelid(rel));
+		else
+			updates_watch(target, estate);
 	}
 }
 
