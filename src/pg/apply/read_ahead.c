@@ -9,6 +9,10 @@
  *
  * Readers write nothing. So this helps with all transactions: large ones, those with triggers or
  * conflicts, and those that update the same rows.
+ *
+ * Pages that are read too early are evicted again. So the origins that apply has served lately
+ * share one limit. If apply returns to an origin after many changes of others, the scout of that
+ * origin begins again at apply's place.
  */
 #include "postgres.h"
 
@@ -36,6 +40,8 @@
 #define SLOW_FOR_US 1000000 /* how long that verdict lasts */
 #define CHANGES_PER_LOOK 16
 #define RETRY_MS 10000
+/* Pages for so many changes fit into the buffers, beside those that apply is using. */
+#define FITTING_CHANGES (NBuffers / 6)
 
 typedef struct Place
 {
@@ -51,12 +57,14 @@ typedef struct Scout
 	RpChangeSet *set;      /* the changes that no reader has got yet */
 	Place ends[MAX_AHEAD]; /* a ring: the last change of each set that a reader has got */
 	uint64 posted;
-	uint64 reached; /* apply is past so many sets */
+	uint64 reached;   /* apply is past so many sets */
+	uint64 served_at; /* `changes`, when apply last had a change of its origin */
 } Scout;
 
 static const RpPoolKind readers = {"rp_reader_main", SET_BYTES};
 
 static Scout *scouts[RP_MAX_MEMBERS];
+static uint64 changes = 0; /* that apply has reached */
 static bool scouts_are_open = false;
 static bool is_slow = false;
 static RpBackoff retry;
@@ -114,6 +122,23 @@ scouts_close(void)
 	scouts_are_open = false;
 }
 
+static bool
+is_served_lately(const Scout *scout)
+{
+	return scout != NULL && scout->at.seq != 0 && changes - scout->served_at <= FITTING_CHANGES;
+}
+
+/* Return how many sets each scout may be ahead. */
+static uint64
+ahead_limit(RpNode *node)
+{
+	int sharing = 0;
+
+	for (int slot = 0; slot < node->nmembers; slot++)
+		sharing += is_served_lately(scouts[slot]);
+	return Min(Max(FITTING_CHANGES / (SET_CHANGES * Max(sharing, 1)), 1), 2 * rp_apply_workers);
+}
+
 /* Return the scout of an origin, not far behind transaction seq. */
 static Scout *
 scout_of(RpNode *node, int slot, uint64 seq)
@@ -127,7 +152,7 @@ scout_of(RpNode *node, int slot, uint64 seq)
 		scout->stream = rp_stream_create(node, slot);
 		scouts[slot] = scout;
 	}
-	if (scout->at.seq == 0 || scout->at.seq + SEEK_FROM < seq)
+	if (!is_served_lately(scout) || scout->at.seq + SEEK_FROM < seq)
 	{
 		rp_stream_reset(scout->stream);
 		scout->set->slot = slot;
@@ -136,6 +161,7 @@ scout_of(RpNode *node, int slot, uint64 seq)
 		scout->reached = scout->posted;
 		scouts_are_open = true;
 	}
+	scout->served_at = changes;
 	return scout;
 }
 
@@ -188,8 +214,7 @@ scout_fill(Scout *scout, Place applied)
 static pg_noinline void
 scout_run(RpNode *node, Scout *scout, Place applied)
 {
-	/* pages that are read too early would be evicted again */
-	uint64 max_ahead = Min(NBuffers / (6 * SET_CHANGES), 2 * rp_apply_workers);
+	uint64 max_ahead = ahead_limit(node);
 	RpPoolWorker *reader;
 
 	while (scout->reached < scout->posted &&
@@ -212,10 +237,9 @@ scout_run(RpNode *node, Scout *scout, Place applied)
 void
 rp_read_ahead(RpNode *node, int slot, uint64 seq, uint64 change)
 {
-	static uint32 calls = 0;
 	const Place place = {seq, change};
 
-	if (++calls % CHANGES_PER_LOOK == 0)
+	if (++changes % CHANGES_PER_LOOK == 0)
 		(void) rp_reads_are_slow();
 	if (!is_slow)
 		return;
