@@ -30,22 +30,31 @@ CREATE TABLE replp2p.removed_node (
 	since timestamptz PRIMARY KEY
 );
 
+-- The progress of a commit that applies transactions of several nodes (src/pg/membership/applied_vector.c).
+CREATE TABLE replp2p.applied_vector (
+	singleton boolean PRIMARY KEY DEFAULT true CHECK (singleton),
+	vector bytea NOT NULL
+);
+ALTER TABLE replp2p.applied_vector ALTER vector SET STORAGE PLAIN;
+
 -- Has a row while the group has a leader (src/pg/rejoin/restore.c).
 CREATE TABLE replp2p.leader_mode (
 	since timestamptz PRIMARY KEY
 );
 
 COMMENT ON TABLE replp2p.removed_node IS 'has a row while this database is read-only, because it has left its group; internal';
+COMMENT ON TABLE replp2p.applied_vector IS 'up to where the transactions of other nodes are applied, where their replication origins say less; internal, see the view stat_lag';
 COMMENT ON TABLE replp2p.leader_mode IS 'has a row while the group has a leader, for restore_group(); internal';
 
 -- Other roles have no rights on these, whatever ALTER DEFAULT PRIVILEGES has given them.
 DO $$
 BEGIN
-	EXECUTE format('REVOKE ALL ON replp2p.removed_node, replp2p.leader_mode FROM %s',
+	EXECUTE format('REVOKE ALL ON replp2p.removed_node, replp2p.applied_vector, replp2p.leader_mode FROM %s',
 				   (SELECT concat_ws(', ', 'PUBLIC', string_agg(DISTINCT quote_ident(rolname), ', '))
 					FROM pg_default_acl, aclexplode(defaclacl) a JOIN pg_roles r ON r.oid = a.grantee
 					WHERE rolname <> current_user));
 END
 $$;
 ALTER TABLE replp2p.removed_node ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.applied_vector ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.leader_mode ENABLE ROW LEVEL SECURITY;

@@ -677,6 +677,13 @@ CREATE TABLE replp2p.removed_node (
 	since timestamptz PRIMARY KEY
 );
 
+-- The progress of a commit that applies transactions of several nodes (src/pg/membership/applied_vector.c).
+CREATE TABLE replp2p.applied_vector (
+	singleton boolean PRIMARY KEY DEFAULT true CHECK (singleton),
+	vector bytea NOT NULL
+);
+ALTER TABLE replp2p.applied_vector ALTER vector SET STORAGE PLAIN;
+
 -- Has a row while the group has a leader (src/pg/rejoin/restore.c).
 CREATE TABLE replp2p.leader_mode (
 	since timestamptz PRIMARY KEY
@@ -697,6 +704,7 @@ COMMENT ON TABLE replp2p.local_node IS 'this node, one row at most; internal, se
 COMMENT ON TABLE replp2p.membership IS 'the signed membership log, replicated to every node; internal, see the view stat_members';
 COMMENT ON TABLE replp2p.members IS 'the members of the group, computed from the membership log; internal, see the view stat_members';
 COMMENT ON TABLE replp2p.removed_node IS 'has a row while this database is read-only, because it has left its group; internal';
+COMMENT ON TABLE replp2p.applied_vector IS 'up to where the transactions of other nodes are applied, where their replication origins say less; internal, see the view stat_lag';
 COMMENT ON TABLE replp2p.leader_mode IS 'has a row while the group has a leader, for restore_group(); internal';
 COMMENT ON TABLE replp2p.invites IS 'hashes of the invites made on this node; internal, see create_invite()';
 COMMENT ON TABLE replp2p.join_tables IS 'the tables that a join is copying, which cannot be used until it is complete; internal, see the view stat_join';
@@ -3511,6 +3519,7 @@ ALTER TABLE replp2p.outdated_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.former_node ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.awaited_members ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.removed_node ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.applied_vector ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.leader_mode ENABLE ROW LEVEL SECURITY;
 
 -- Every user may call these. They reveal no data, or check the rights of their caller.

@@ -7,6 +7,7 @@
 # The transfer stops when b asks a for further parts: the backend on a stops there (crash point
 # serve_further_parts). Apply on b stops when it waits for a part for the first time
 # (apply_early_wait). So the test can do anything in between. c gets the changes of a through b.
+# Node b has no parallel workers: large_transactions.pl shows those.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -27,7 +28,7 @@ CREATE TABLE limited (id int PRIMARY KEY, n int);
 INSERT INTO hot VALUES (1, 'start'), (2, 'start');
 INSERT INTO emptied VALUES (1);
 SQL
-	options => { a => { conf => "replp2p.batch_max_size = 64kB\n" }, b => { conf => "log_min_messages = debug1\n" } });
+	options => { a => { conf => "replp2p.batch_max_size = 64kB\n" }, b => { conf => "log_min_messages = debug1\nreplp2p.apply_workers = 0\n" } });
 my ($a, $b) = ($g->node('a'), $g->node('b'));
 $g->set($_, 'replp2p.connect_timeout', '10min') foreach 'a', 'b', 'c';    # so that no node gives up a stopped process
 $g->set('c', 'replp2p.unreachable_peers', 'a');

@@ -23,6 +23,10 @@ CREATE FUNCTION peek(int) RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETU
 CREATE TABLE peeking (id int PRIMARY KEY, v text GENERATED ALWAYS AS (peek(id)) STORED);
 CREATE TABLE counted (id int PRIMARY KEY, n int NOT NULL, v text); INSERT INTO counted SELECT generate_series(1, 5), 0;
 CREATE TABLE clocked (id int PRIMARY KEY, v text); INSERT INTO clocked VALUES (1);
+CREATE TABLE orders (id int PRIMARY KEY);
+CREATE FUNCTION hold(int) RETURNS int IMMUTABLE LANGUAGE plpgsql
+	AS 'BEGIN WHILE NOT pg_try_advisory_xact_lock_shared(1) LOOP PERFORM pg_sleep(0.01); END LOOP; RETURN $1; END';
+CREATE TABLE held (id int PRIMARY KEY); CREATE INDEX ON held (hold(id));
 CREATE TABLE parted (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF parted DEFAULT;
 SQL
 $g->ddl("SELECT replp2p.set_column_merge('counted', 'n', 'counter'), replp2p.set_conflict_handler('clocked', 'vector_clock')");
@@ -101,6 +105,25 @@ $g->sql('a', 'INSERT INTO coded VALUES (1); INSERT INTO coded VALUES (2)');
 is(drain($g, 'b', 'a'), 1, 'a worker runs the function of an index');
 $g->sql('a', 'INSERT INTO peeking VALUES (1)');
 is(drain($g, 'b', 'a'), 0, 'but gives up if an immutable function reads a table');
+
+# Postponed changes. A lock holds up the first commit group, in its first transaction.
+my $holder = $g->node('b')->background_psql('postgres');
+my $ordered = join '', map { "BEGIN; UPDATE t SET v = v || '.' WHERE id = 20 + $_ % 3; INSERT INTO orders VALUES ($_); COMMIT;" } 1 .. 100;
+$g->sql('a', "INSERT INTO held VALUES (1); @{[ filler(57) ]} UPDATE t SET v = '' WHERE id BETWEEN 20 AND 22; DELETE FROM t WHERE id = 23;"
+	  . "INSERT INTO t VALUES (23, 'again'); $ordered");
+stored($g, 'b', 'a');
+$holder->query_safe('SELECT pg_advisory_lock(1)');
+$g->sql('b', "SELECT replp2p.resume_apply('a')");
+ok($g->eventually('b', "SELECT pg_relation_size('orders') > 0 AND NOT EXISTS (TABLE held)"), 'a shared row holds up no other rows');
+$holder->quit;
+applied($g, 'b', 'a');
+pause($g, 'b');
+is(value(21) . value(23), '.' x 34 . 'again', 'and the shared rows are written in their order');
+$g->sql('a', "DELETE FROM t WHERE id = 23; @{[ filler(59) ]} INSERT INTO t VALUES (23, 'third'); $ordered" =~ s/VALUES \((\d+)\); COMMIT/VALUES (-$1); COMMIT/gr);
+is(drain($g, 'b', 'a', 'commits_applied - parallel_commits'), 0, 'workers commit such groups');
+$g->sql('c', update(21, 'c'));
+$g->sql('a', update(22, 'a'));
+is(drain($g, 'b', 'a', 'conflicts') . drain($g, 'b', 'c', 'conflicts'), '01', 'and a postponed row has the version of its transaction');
 
 # Key sets, which the workers do not know.
 $g->sql('a', add(1, 1 .. 4) . 'INSERT INTO counted VALUES (6, 7); DELETE FROM counted WHERE id = 5;' . filler(20));

@@ -4,7 +4,8 @@
 #     same key must wait for it, and must not bring the row back.
 #   - A local update that is not decoded has no version yet. A concurrent earlier change must wait
 #     for it, and must not overwrite it.
-#   - Changes of other tables do not wait if these have no undecoded changes.
+#   - Changes of other tables do not wait if these have no undecoded changes. Inserts wait once for
+#     a commit.
 #   - If capture hangs, apply releases its locks, and clients can write.
 #   - A stamp depends on the place of the commit in the WAL, not on when capture reads it. If a
 #     delete commits before apply begins with a change, its stamp is not raised above that of the
@@ -59,6 +60,11 @@ race("UPDATE t SET v = 'early' WHERE id = 3", "UPDATE t SET id = 101, v = 'moved
 	'2late 101moved', 'an undecoded key update');
 race("INSERT INTO t VALUES (1, 'early')", "INSERT INTO t VALUES (1, 'late'); DELETE FROM t WHERE id = 1",
 	'2late 101moved', 'an undecoded insert and delete');
+$g->ddl(<<'SQL');
+CREATE FUNCTION move() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN IF new.v = 'moves' THEN new.id := 3; END IF; RETURN new; END$$;
+CREATE TRIGGER move BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION move()
+SQL
+race("UPDATE t SET v = 'early' WHERE id = 101", "UPDATE t SET v = 'moves' WHERE id = 101", '2late 3moves', 'a key that a trigger has changed');
 race("UPDATE t SET v = 'early' WHERE id = 2", 'TRUNCATE t', '', 'an undecoded truncate');
 
 if (Replp2p::major() < 18)
@@ -78,6 +84,43 @@ ok($g->eventually('b', 'SELECT count(*) = 1 FROM other'), 'an insert into anothe
 kill 'CONT', $pid;
 $g->sync;
 $g->same('other');
+
+# Nor does it wait for updates that could have changed a key, but have not.
+$pid = capture_pid('b');
+kill 'STOP', $pid;
+$g->sql('b', "UPDATE t SET v = 'y' WHERE id = 50; UPDATE other SET id = id; INSERT INTO other VALUES (1) ON CONFLICT (id) DO UPDATE SET id = 1");
+$g->sql('a', "INSERT INTO t VALUES (51, 'a'); INSERT INTO other VALUES (51, 'a')");
+ok($g->eventually('b', 'SELECT count(*) = 1 FROM other WHERE id = 51'), 'an update that keeps its key holds up no insert');
+kill 'CONT', $pid;
+$g->sync;
+
+# Apply waits once for a commit, after all inserts. Rows 1001 to 1020 are a run, and the others are single inserts.
+$g->ddl('CREATE TABLE bag (n int); CREATE TABLE counted (id int PRIMARY KEY, n int NOT NULL); INSERT INTO bag VALUES (0)');
+$g->ddl("SELECT replp2p.set_column_merge('counted', 'n', 'counter')");
+$g->ddl('CREATE TABLE last (id int PRIMARY KEY)');
+foreach my $case ([ 1000, 'other keys', 't', 1 ], [ 2000, 'a row of a run', 't', 2015 ], [ 3000, 'a counter', 'counted', 3000 ])
+{
+	my ($id, $what, $table, $deleted) = @$case;
+
+	# after an insert has met a delete, the same apply worker would look after each insert for a while
+	$g->sql('b', 'SELECT pg_terminate_backend(pid, 60000) FROM replp2p.stat_apply');
+	$g->ddl('TRUNCATE last');
+	$g->sql($_, 'SELECT replp2p.pause_apply()') foreach 'a', 'b';
+	$g->sql('a', "BEGIN; INSERT INTO t SELECT generate_series($id, $id + 20); INSERT INTO counted VALUES ($id, 1);
+		INSERT INTO bag VALUES ($id); INSERT INTO t VALUES ($id + 30); INSERT INTO last VALUES (1); COMMIT");
+	$pid = capture_pid('b');
+	$g->captured('b');
+	kill 'STOP', $pid;
+	$g->sql('b', "INSERT INTO $table VALUES ($deleted, '0'); DELETE FROM t WHERE id = $deleted; DELETE FROM counted WHERE id = $deleted;
+		DELETE FROM bag; SELECT replp2p.resume_apply()");
+	ok($g->waits_for_capture('b'), "deletes of $what: apply waits for capture");
+	cmp_ok($g->sql('b', "SELECT pg_relation_size('last')"), '>', 0, "deletes of $what: but only after the last insert");
+	kill 'CONT', $pid;
+	$g->sql('a', 'SELECT replp2p.resume_apply()');
+	$g->sync;
+	is($g->sql('b', "SELECT count(*) FROM $table WHERE id = $deleted"), 0, "deletes of $what: the later delete stands");
+	$g->same($_) foreach 't', 'counted', 'bag';
+}
 
 # Stamps: in the WAL of b, its delete precedes the note with which apply begins a's change. Neither
 # has seen the other, so the later one by the clock wins, whenever capture reads the delete.

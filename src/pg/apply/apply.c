@@ -5,7 +5,8 @@
  * One worker for each database serves all origins, each for one time slice. It takes the next
  * transaction of an origin once everything that the transaction depends on is applied. commit.c
  * then applies it, perhaps together with others, in one local transaction. While many transactions
- * are waiting, backlog.c applies the simple ones, with parallel workers.
+ * are waiting, backlog.c applies the simple ones, with parallel workers. large.c gives a large
+ * transaction to a parallel worker, and its origin has no time slices until that has ended.
  *
  * Each origin has a state, which the view stat_lag shows:
  *
@@ -44,6 +45,7 @@
 #include "apply/commit.h"
 #include "apply/failed_changes.h"
 #include "apply/free_slots.h"
+#include "apply/large.h"
 #include "apply/notifications.h"
 #include "apply/overdue.h"
 #include "apply/start.h"
@@ -179,6 +181,7 @@ rp_apply_main(Datum dboid)
 		rp_apply_wake_reset();
 		for (int slot = 1; slot < node->nmembers; slot++)
 			progress |= origin_apply_ready(slot);
+		progress |= rp_large_follow(&last_commit);
 		listening_set();
 		progress |= !rp_apply_rewinds && follow_up();
 		evictions_finalize();
@@ -309,7 +312,7 @@ origin_apply_ready(int slot)
 	int n;
 
 	owed_us[slot] = 0;
-	if (rp_apply_origins[slot].stream == NULL)
+	if (rp_apply_origins[slot].stream == NULL || rp_apply_origins[slot].is_with_worker)
 		return false;
 	if (rp_apply_origins[slot].retry.due_us != 0)
 	{
@@ -404,7 +407,9 @@ apply_next(int slot)
 			if (state == RP_APPLY_WAITING)
 				deps_note(slot, begin.seq, deps);
 		}
-		else if (!rp_apply_rewinds && rp_backlog_exists(origin))
+		else if (rp_large_offer(origin, &begin, deps))
+			state_set(slot, RP_APPLY_APPLYING, begin.seq, begin.stamp);
+		else if (rp_backlog_exists(origin))
 		{
 			state_set(slot, RP_APPLY_APPLYING, begin.seq, begin.stamp);
 			backlog_serve(origin);
@@ -569,6 +574,7 @@ transaction_blocked(int slot)
 	strlcpy(applying->blocked_table, table, sizeof(applying->blocked_table));
 	fails = (known && rp_overdue_is_command(&change)) ||
 			now_us - Max(applying->blocked_us, applying->blocker.seen_us) > BLOCKED_BY_NOBODY_US;
+	fails &= !rp_large_is_open(); /* its worker may have the lock, and needs no operator */
 	if (!fails)
 		applying->state = RP_APPLY_BLOCKED;
 	LWLockRelease(&node->applying->lock);

@@ -2,9 +2,10 @@
  * backlog.c
  *	  Applies many simple transactions at a time, with parallel workers.
  *
- * The apply worker reads commit groups (commit_group.c) of all origins into one queue. A
- * transaction can enter the queue if its deps are applied or queued. The queue gives their commit
- * order. A commit group takes the first of these ways that works:
+ * The apply worker reads commit groups (commit_group.c) into one queue. Each begins with the next
+ * origin in turn, and can go on with others. A transaction can enter the queue if its deps are
+ * applied or queued. The queue gives their commit order. A commit group takes the first of these
+ * ways that works:
  *
  *	  1  A parallel worker writes it while earlier ones have not committed (parallel.c). If that is
  *		 no faster, the apply worker writes it once it is first in the queue. Both skip superseded
@@ -47,6 +48,8 @@
 #define LONG_ROUND_US 1000000
 /* For a commit group that takes less time, the wake-ups of a parallel worker cost too much. */
 #define PARALLEL_FROM_US 500
+/* Postponing pays if a commit group writes so many rows for each transaction that needs it. */
+#define WRITES_PER_SHARING 8
 /* After failures, at most this many commit groups in a row leave out a way. */
 #define MAX_PENALTY (rp_eager_workers ? 0 : 64)
 /* So many transactions of one origin are a backlog. */
@@ -78,10 +81,10 @@ static struct
 	MemoryContext memory;
 	int64 began_us;
 	uint64 generation;
-	bool is_closed;        /* it queues nothing any more */
-	int next_slot;         /* origins are served round robin */
-	RpApplyOrigin *origin; /* whose transactions are being read or applied */
-	uint64 until_seq;      /* the last of them, or 0 while they are read */
+	bool is_closed;         /* it queues nothing any more */
+	int next_slot;          /* origins are served round robin */
+	const RpChangeSet *set; /* that is being read or applied */
+	bool is_reading;
 	XLogRecPtr commit_end;
 } this_round;
 
@@ -98,13 +101,8 @@ processor_count(void)
 static bool
 may_queue(const RpApplyOrigin *origin)
 {
-	RpNode *node = rp_this_node();
-
-	return origin->stream != NULL && origin->retry.due_us == 0 &&
-		   origin->applied_seq >= Max(origin->serial_until, origin->alone_until) &&
-		   rp_commit_may_group(origin, origin->applied_seq + 1) &&
-		   node->members[origin->slot].status == RP_MEMBER_ADMITTED &&
-		   node->members[origin->slot].roident != InvalidRepOriginId;
+	return origin->applied_seq >= Max(origin->serial_until, origin->alone_until) &&
+		   rp_commit_may_mix(origin);
 }
 
 bool
@@ -124,22 +122,37 @@ origin_pass(RpApplyOrigin *origin, uint64 seq)
 }
 
 /*
- * Return whether a worker could write half of a commit group without waiting for the previous
- * commit group.
+ * Return whether a worker could write half of a commit group without waiting for the previous one.
+ * It can postpone most shared rows. But each transaction with such a row then needs another
+ * subtransaction. For transactions as small as those of pgbench, that made apply a third slower.
  */
 static bool
 is_independent(const Queued *group)
 {
 	int written = 0;
-	int before_wait = INT_MAX;
+	int before_shared = INT_MAX;
+	int before_wait = 0;
+	int sharing = 0; /* transactions */
+	int last_sharing = -1;
+	bool has_waited = false;
 
 	for (const RpSetChange *change = group->set->first; change != NULL; change = change->next)
 	{
-		if (!change->is_superseded && change->after == group->number - 1)
-			before_wait = Min(before_wait, written);
-		written += !change->is_superseded;
+		if (change->is_superseded)
+			continue;
+		if (change->after == group->number - 1)
+		{
+			before_shared = Min(before_shared, written);
+			has_waited |= !group->set->tables[change->table].may_skip;
+			sharing += change->transaction != last_sharing;
+			last_sharing = change->transaction;
+		}
+		else
+			before_wait += !has_waited;
+		written++;
 	}
-	return before_wait >= written / 2;
+	return before_shared >= written / 2 ||
+		   (before_wait >= written / 2 && sharing * WRITES_PER_SHARING <= written);
 }
 
 /* Return whether a parallel worker would make apply faster with this commit group. */
@@ -164,30 +177,42 @@ group_offer(Queued *group)
 	/* a single worker would only take the place of this process */
 	if (rp_pool_size(&rp_writers) >= 2 && (group->worker = rp_pool_idle(&rp_writers)) != NULL)
 	{
-		rp_offered_seqs[group->set->slot] = rp_apply_origins[group->set->slot].queued_seq;
+		for (int i = 0; i < group->set->used.transactions; i++)
+			rp_offered_seqs[group->set->transactions[i].slot] =
+				group->set->transactions[i].begin.seq;
 		rp_parallel_begin(group->worker, group->set, queue[0].number - 1);
 	}
 	if (group->worker == NULL || rp_pool_idle(&rp_writers) == NULL)
 		(void) rp_pool_grow(&rp_writers, MAX_WRITERS);
 }
 
-/* Queue the next commit group of an origin. Returns false if it has none. */
+/* Queue a commit group that begins with an origin. Returns false if that origin has none. */
 static bool
 group_queue(RpApplyOrigin *origin)
 {
-	RpNode *node = rp_this_node();
 	RpChangeSet *set = queue[queued].set;
+	RpGroupRequest request = {origin, may_queue};
+	P2pStamp floor = 0;
 
 	if (set == NULL)
 		set = queue[queued].set = MemoryContextAlloc(TopMemoryContext, RP_COMMIT_GROUP_BYTES);
-	this_round.origin = origin;
-	this_round.until_seq = 0;
-	if (!rp_commit_group_read(node, origin, set))
+	this_round.set = set;
+	this_round.is_reading = true;
+	/* no number is used twice, even if reading fails: recent keys would point into the old set */
+	request.number = ++last_number;
+	/* postponing makes a commit group smaller, and is of use only if a worker gets it */
+	request.committed =
+		queued > 0 && queue[queued - 1].worker != NULL ? queue[0].number - 1 : last_number - 1;
+	if (!rp_commit_group_read(&request, set))
 		origin_pass(origin, rp_apply_last_seq(origin) + 1);
 	if (set->used.transactions == 0)
+	{
+		last_number--;
 		return false;
-	rp_commit_group_link(set, ++last_number);
-	rp_floor_raise(node, set->transactions[set->used.transactions - 1].begin.stamp);
+	}
+	for (int i = 0; i < set->used.transactions; i++)
+		floor = Max(floor, set->transactions[i].begin.stamp);
+	rp_floor_raise(rp_this_node(), floor);
 	queue[queued] = (Queued) {set, last_number, last_number > cautious_until};
 	group_offer(&queue[queued++]);
 	return true;
@@ -277,7 +302,7 @@ static bool
 group_collect(Queued *group)
 {
 	RpMailbox *result = group->worker->mailbox;
-	bool has_committed = rp_parallel_commit(rp_this_node(), group->worker, group->set);
+	bool has_committed = rp_parallel_commit(group->worker, group->set, rp_parallel_set_certify);
 
 	rp_parallel_end(group->worker);
 	group->worker = NULL;
@@ -296,8 +321,8 @@ queue_advance(void)
 	Queued *group = &queue[0];
 	Queued done = *group;
 
-	this_round.origin = &rp_apply_origins[group->set->slot];
-	this_round.until_seq = group->set->transactions[group->set->used.transactions - 1].begin.seq;
+	this_round.set = group->set;
+	this_round.is_reading = false;
 	if (!group->is_optimistic)
 		group_apply(group, false);
 	else if (group->worker != NULL ? group_collect(group) : group_try(group))
@@ -308,8 +333,16 @@ queue_advance(void)
 		cautious_groups = Min(cautious_groups * 2 + 1, MAX_PENALTY);
 		group_apply(group, false);
 	}
-	this_round.origin->serial_groups = this_round.origin->serial_groups * 3 / 4;
-	this_round.origin->alone /= 2;
+	for (int i = 0; i < done.set->used.transactions; i++)
+	{
+		RpApplyOrigin *origin = &rp_apply_origins[done.set->transactions[i].slot];
+
+		/* once for each origin */
+		if (done.set->transactions[i].begin.seq != origin->applied_seq)
+			continue;
+		origin->serial_groups = origin->serial_groups * 3 / 4;
+		origin->alone /= 2;
+	}
 	memmove(queue, queue + 1, --queued * sizeof(Queued));
 	queue[queued] = done;
 	for (int i = 0; i < queued; i++)
@@ -326,17 +359,26 @@ queue_advance(void)
 static void
 queue_discard(void)
 {
-	uint64 seq = this_round.until_seq;
+	const RpChangeSet *failed = this_round.set;
+	uint64 until_seqs[RP_MAX_MEMBERS] = {0};
 
-	origin_pass(this_round.origin, seq != 0 ? seq : rp_apply_last_seq(this_round.origin) + 1);
-	rp_stream_reset(this_round.origin->stream);
+	if (this_round.is_reading)
+		until_seqs[failed->slot] = rp_apply_last_seq(&rp_apply_origins[failed->slot]) + 1;
+	for (int i = 0; i < failed->used.transactions && !this_round.is_reading; i++)
+		until_seqs[failed->transactions[i].slot] = failed->transactions[i].begin.seq;
+	for (int slot = 0; slot < rp_this_node()->nmembers; slot++)
+	{
+		RpApplyOrigin *origin = &rp_apply_origins[slot];
+
+		if (until_seqs[slot] != 0)
+			origin_pass(origin, until_seqs[slot]);
+		if (until_seqs[slot] != 0 || origin->queued_seq > origin->applied_seq)
+			rp_stream_reset(origin->stream);
+	}
 	while (queued > 0)
 	{
-		Queued *group = &queue[--queued];
-
-		if (group->worker != NULL)
-			rp_parallel_end(group->worker);
-		rp_stream_reset(rp_apply_origins[group->set->slot].stream);
+		if (queue[--queued].worker != NULL)
+			rp_parallel_end(queue[queued].worker);
 	}
 }
 
@@ -350,7 +392,7 @@ rp_backlog_apply(RpApplyOrigin *first, XLogRecPtr *last_commit)
 	this_round.generation = node->loaded_generation;
 	this_round.is_closed = false;
 	this_round.next_slot = first->slot + 1;
-	this_round.origin = first;
+	own_commit.txn.met_delete = false;
 	this_round.commit_end = *last_commit;
 	PG_TRY();
 	{
@@ -363,11 +405,16 @@ rp_backlog_apply(RpApplyOrigin *first, XLogRecPtr *last_commit)
 		if (rp_overdue_caught() && rp_applying->change != 0 && !own_commit.txn.storing_run)
 			rp_overdue_note();
 		rp_commit_group_abort(this_round.memory);
+		if (own_commit.txn.met_delete)
+			rp_commit_met_delete(&own_commit);
 		queue_discard();
 	}
 	PG_END_TRY();
 	for (int slot = 0; slot < node->nmembers; slot++)
-		rp_apply_origins[slot].queued_seq = rp_offered_seqs[slot] = 0;
+	{
+		if (!rp_apply_origins[slot].is_with_worker)
+			rp_apply_origins[slot].queued_seq = rp_offered_seqs[slot] = 0;
+	}
 	rp_applying_table = NULL;
 	*last_commit = this_round.commit_end;
 	MemoryContextSwitchTo(this_round.memory);

@@ -49,6 +49,7 @@
 #include "rows/triggers.h"
 #include "schema/late_rows/translate.h"
 #include "tables/excluded.h"
+#include "versions/new_keys.h"
 #include "versions/references.h"
 #include "versions/step.h"
 
@@ -373,6 +374,7 @@ rp_apply_close_relations(RpApplyTransaction *txn)
 	ListCell *cell;
 
 	(void) rp_run_flush(txn);
+	rp_new_keys_check(txn);
 	rp_keyless_end();
 	rp_triggers_fire(); /* a TRUNCATE or a schema change may follow */
 	foreach(cell, txn->opened)

@@ -1,10 +1,9 @@
 /*
  * change_set.c
- *	  Copies changes of one origin into one piece of memory.
+ *	  Copies changes from the logs into one piece of memory.
  *
  * A stream shows one change at a time. In a copy, the apply worker can look at all changes of a
- * commit group before it applies the first one, and it can give them to a parallel worker. So only
- * the apply worker reads the change logs.
+ * commit group before it applies the first one, and it can give them to a parallel worker.
  */
 #include "postgres.h"
 
@@ -48,7 +47,7 @@ rp_set_add_transaction(RpChangeSet *set, const P2pBegin *begin, const P2pVector 
 
 	Assert(set->used.transactions < RP_COMMIT_GROUP_MAX);
 	if (copy != NULL)
-		set->transactions[set->used.transactions++] = (RpSetTransaction) {*begin, copy};
+		set->transactions[set->used.transactions++] = (RpSetTransaction) {*begin, copy, set->slot};
 	return copy != NULL;
 }
 
@@ -66,13 +65,14 @@ table_enter(RpChangeSet *set, const RpStreamChange *change)
 
 	for (int i = 0; i < set->used.tables; i++)
 	{
-		if (set->tables[i].description == change->description)
+		if (set->tables[i].description == change->description && set->tables[i].slot == set->slot)
 			return i;
 	}
 	/* each batch describes its tables again */
 	for (int i = 0; i < set->used.tables; i++)
 	{
-		if (!p2p_relation_equal(&set->tables[i].described, change->relation))
+		if (set->tables[i].slot != set->slot ||
+			!p2p_relation_equal(&set->tables[i].described, change->relation))
 			continue;
 		set->tables[i].description = change->description;
 		return i;
@@ -82,8 +82,8 @@ table_enter(RpChangeSet *set, const RpStreamChange *change)
 	if (copy.columns == NULL || set->used.tables == RP_SET_TABLES)
 		return -1;
 	set->tables[set->used.tables] =
-		(RpSetTable) {copy, change->description, text_hash(copy.name, text_hash(copy.schema, 0)),
-					  set->used.transactions - 1};
+		(RpSetTable) {copy, set->slot, change->description,
+					  text_hash(copy.name, text_hash(copy.schema, 0)), set->used.transactions - 1};
 	return set->used.tables++;
 }
 

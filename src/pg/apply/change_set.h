@@ -1,6 +1,6 @@
 /*
  * change_set.h
- *	  A copy of changes of one origin, in one piece of memory that another process can get.
+ *	  A copy of changes from the logs, in one piece of memory that another process can get.
  */
 #ifndef RP_APPLY_CHANGE_SET_H
 #define RP_APPLY_CHANGE_SET_H
@@ -12,13 +12,15 @@
 
 #define RP_SET_TABLES 64 /* a set has changes of at most this many tables */
 
+/* A table as one origin describes it. Other origins can have seen other schema changes. */
 typedef struct RpSetTable
 {
 	P2pRelation described;
+	int slot;           /* of that origin */
 	uint64 description; /* the number that the stream has given it last */
 	uint64 name_hash;
 	int transaction; /* the first one that changes the table */
-	bool may_skip;   /* superseded updates need not be written */
+	bool may_skip;   /* superseded updates need not be written, and changes can be postponed */
 	bool has_inserts;
 	Oid relid;       /* set by the process that applies the changes */
 	bool has_marks;  /* likewise: its rows are marks of sequences */
@@ -30,6 +32,8 @@ typedef struct RpSetTransaction
 {
 	P2pBegin begin;
 	P2pVector *deps;
+	int slot;       /* of its origin */
+	int npostponed; /* its changes that are postponed, and not superseded */
 } RpSetTransaction;
 
 typedef struct RpSetChange
@@ -41,6 +45,7 @@ typedef struct RpSetChange
 	P2pValue *old_values; /* NULL if the change has no such row */
 	P2pValue *new_values;
 	bool is_superseded;
+	bool is_postponed;         /* a parallel worker writes it after the others */
 	struct RpSetChange *since; /* the first update that this one supersedes, or NULL */
 	uint64 after;  /* the number of the last earlier commit group with the same key, or 0 */
 	RpKeyHash key; /* set by a parallel worker */
@@ -61,16 +66,16 @@ typedef struct RpChangeSet
 {
 	uintptr_t address; /* at which the pointers are valid */
 	size_t size;
-	int slot; /* of the origin */
+	int slot; /* of the origin whose changes are added next */
 	RpSetExtent used;
 	RpSetChange *first;
 	RpSetTransaction transactions[RP_COMMIT_GROUP_MAX];
 	RpSetTable tables[RP_SET_TABLES];
 } RpChangeSet;
 
-/* Make `size` bytes at `set` an empty set for the changes of the origin in slot. */
+/* Make `size` bytes at `set` an empty set, whose first changes are of the origin in slot. */
 void rp_set_init(RpChangeSet *set, size_t size, int slot);
-/* Begin another transaction. Returns false if there is no room. */
+/* Begin another transaction of the origin in set->slot. Returns false if there is no room. */
 bool rp_set_add_transaction(RpChangeSet *set, const P2pBegin *begin, const P2pVector *deps);
 /*
  * Add an insert, update or delete to the last transaction, if there is one. Values of more than
@@ -81,6 +86,13 @@ RpSetChange *rp_set_add(RpChangeSet *set, const RpStreamChange *change, size_t m
 void rp_set_truncate(RpChangeSet *set, RpSetExtent extent);
 /* Make the pointers of a set valid after its used bytes were copied to another address. */
 void rp_set_relocate(RpChangeSet *set);
+
+static inline RpSlotVersion
+rp_set_version(const RpSetTransaction *transaction)
+{
+	return (RpSlotVersion) {(uint16) transaction->slot, transaction->begin.seq,
+							transaction->begin.stamp};
+}
 
 /* Return the address of something that is in `set`, in a copy of that set. */
 static inline void *

@@ -1,6 +1,6 @@
 /*
  * commit.c
- *	  Applies one transaction of an origin, or several of them, in one local transaction.
+ *	  Applies one transaction of another node, or several of them, in one local transaction.
  *
  * For example, transaction 41 of node A has updated two rows of table items. Apply begins a local
  * transaction, say with xid 900, and records that xid 900 has the version of A's transaction 41. It
@@ -24,13 +24,17 @@
  *	  3  Before the commit record is written, every batch that we read must be durable, or be in
  *	     the WAL, so that it is durable if the commit is (stream.c).
  *
- * Commit groups: while several transactions of an origin are queued, they go into one local commit,
- * because a commit costs more than a row. This is a commit group, and each of its grouped
+ * Commit groups: while several transactions are queued, they go into one local commit, because a
+ * commit costs more than a row. This is a commit group, and each of its grouped
  * transactions is a subtransaction with an xid of its own. So every row's xmin names the
  * transaction that wrote it, the version index gives each xid its own seq and stamp, and every row
- * gets the same version as if the transactions were applied one by one. The commit itself has the
- * seq and stamp of the last transaction. A note in the WAL before the commit record says which
- * subtransaction is which transaction (wal/commit_group_note.c).
+ * gets the same version as if the transactions were applied one by one. A note in the WAL before
+ * the commit record says which subtransaction is which transaction (wal/commit_group_note.c).
+ *
+ * Two nodes that write at the same time soon see each other's transactions. Then A's 42 depends on
+ * C's 9, and C's 10 on A's 42. So when the next transaction of its origin is not ready, a commit
+ * group goes on with another origin. The commit record has the last seq and stamp of the first
+ * origin. A row stores the progress of the others (membership/applied_vector.c).
  *
  * Apply never waits for a commit group to fill. A commit group does not wait for clients either,
  * because it holds the locks of its earlier transactions; only its first one may wait for the lock
@@ -47,7 +51,8 @@
  *					transaction keeps its own. If it finds a row of an earlier grouped transaction,
  *					it sees the version of that transaction (versions/row_version.c).
  *	  floor			It is raised to each transaction's stamp before its first lookup.
- *	  deletes		Each transaction checks for undecoded local deletes after its inserts (key.c).
+ *	  deletes		A transaction finds the tombstones of earlier ones (versions/key_index.c). All
+ *					inserts are compared with the local deletes (versions/new_keys.c).
  *	  vectors		Vectors, acks and tokens advance over all grouped transactions at once, and
  *					never differ from what the tables have.
  *	  snapshots		A snapshot sees all grouped transactions or none, and the version index has an
@@ -85,6 +90,7 @@
 #include "apply/truncate.h"
 #include "conflict/key_set.h"
 #include "conflict/unique.h"
+#include "membership/applied_vector.h"
 #include "membership/origins.h"
 #include "node/progress/acks.h"
 #include "node/progress/apply_status.h"
@@ -96,6 +102,7 @@
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "versions/key_index.h"
+#include "versions/new_keys.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"
 #include "wal/wal_note.h"
@@ -109,14 +116,17 @@
 #define CHANGES_PER_TIMEOUT_UPDATE 64
 /* After failed commit groups, at most this many transactions are applied one by one. */
 #define MAX_ALONE 1000
+/* After an insert has met a local delete, so many transactions look for one after each insert. */
+#define AFTER_DELETE RP_COMMIT_GROUP_MAX
 
 static MemoryContext change_context = NULL; /* reset after each change */
 static const RpCommit *current = NULL;      /* the commit that has begun and not ended */
 
 static bool commit_group_is_possible(const RpApplyOrigin *origin);
-static bool commit_group_takes_another(const RpCommit *commit, P2pBegin *begin,
-									   const P2pVector **deps);
-static void subtransaction_begin(RpCommit *commit, const P2pBegin *begin);
+static RpApplyOrigin *commit_group_next(const RpCommit *commit, P2pBegin *begin,
+										const P2pVector **deps);
+static void part_enter(RpCommit *commit, const P2pBegin *begin);
+static void subtransaction_begin(RpCommit *commit);
 static void timeouts_set(const RpCommit *commit);
 static void items_apply(RpCommit *commit);
 static void progress_publish(const RpCommit *commit);
@@ -129,10 +139,11 @@ rp_commit_begin(RpCommit *commit, RpApplyOrigin *origin)
 	commit->grouped = false;
 	commit->early = false;
 	commit->n = 0;
-	commit->superseded = 0;
+	commit->nparts = 0;
 	commit->reads_ahead = false;
 	commit->txn.storing_run = false;
 	commit->txn.complete = false;
+	commit->txn.met_delete = false;
 	commit->stream = NULL;
 	commit->set_table = NULL;
 	current = commit;
@@ -147,24 +158,26 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 
 	Assert(begin->seq == origin->applied_seq + 1);
 	commit->seq = begin->seq;
-	commit->stream = origin->stream;
 	commit->grouped = commit_group_is_possible(origin);
 	commit->early = !rp_stream_has(origin->stream, begin->seq - 1, 1);
 	rp_commit_start(commit, begin);
 	do
 	{
-		rp_commit_enter(commit, &next, deps);
+		commit->stream = origin->stream;
+		rp_commit_enter(commit, origin, &next, deps);
 		items_apply(commit);
 		rp_commit_leave(commit);
-	} while (commit_group_takes_another(commit, &next, &deps));
+		origin->queued_seq = next.seq;
+	} while ((origin = commit_group_next(commit, &next, &deps)) != NULL);
 	rp_applying->change = 0;
 	rp_apply_close_relations(&commit->txn);
-	rp_stream_make_durable(origin->stream, commit->seq);
+	for (int i = 0; i < commit->nparts; i++)
+		rp_stream_make_durable(commit->parts[i].origin->stream, commit->parts[i].seq);
 	rp_commit_finish(commit);
 	MemoryContextSwitchTo(context);
 	/* a commit group has succeeded, so the next failure suspends grouping for a shorter time */
-	if (commit->n > 1)
-		origin->alone /= 2;
+	for (int i = 0; i < commit->nparts && commit->n > 1; i++)
+		commit->parts[i].origin->alone /= 2;
 }
 
 /* Let the session write in the name of a transaction of the origin. */
@@ -191,7 +204,6 @@ rp_commit_start(RpCommit *commit, const P2pBegin *first)
 		change_context =
 			AllocSetContextCreate(TopMemoryContext, "replp2p change", ALLOCSET_DEFAULT_SIZES);
 	commit->note.n = 0;
-	commit->note.first_seq = first->seq;
 	commit->txn = (RpApplyTransaction) {
 		.node = node,
 		.change_context = change_context,
@@ -200,6 +212,7 @@ rp_commit_start(RpCommit *commit, const P2pBegin *first)
 		.commit_group = commit->grouped ? &commit->note : NULL,
 		.is_parallel = !rp_worker_is(RP_WORKER_APPLY),
 	};
+	commit->txn.notes_new_keys = !commit->txn.careful && first->seq > origin->met_delete_until;
 	commit->began_us = rp_monotonic_us();
 	timeouts_set(commit);
 	if (!commit->txn.is_parallel)
@@ -217,6 +230,19 @@ rp_commit_may_group(const RpApplyOrigin *origin, uint64 seq)
 		   !rp_failure_any(origin->slot);
 }
 
+bool
+rp_commit_may_mix(const RpApplyOrigin *origin)
+{
+	const RpMember *member = &rp_this_node()->members[origin->slot];
+
+	/* the replication origin of a former member can be dropped (membership/origins.c) */
+	return origin->stream != NULL && origin->retry.due_us == 0 && !rp_apply_rewinds &&
+		   !origin->is_with_worker && member->status == RP_MEMBER_ADMITTED &&
+		   member->roident != InvalidRepOriginId &&
+		   rp_apply_last_seq(origin) >= Max(origin->careful_until, origin->met_delete_until) &&
+		   rp_commit_may_group(origin, rp_apply_last_seq(origin) + 1);
+}
+
 /*
  * Return whether at least two whole transactions are here, and nothing that is known beforehand
  * keeps them out of a commit group.
@@ -229,31 +255,56 @@ commit_group_is_possible(const RpApplyOrigin *origin)
 		   !rp_stream_is_large(origin->stream);
 }
 
-/* Return whether one more transaction goes into the commit group. If so, it has been peeked. */
+/* Return whether the next transaction of an origin can be grouped now. If so, it is peeked. */
 static bool
-commit_group_takes_another(const RpCommit *commit, P2pBegin *begin, const P2pVector **deps)
+next_is_groupable(const RpApplyOrigin *origin, P2pBegin *begin, const P2pVector **deps)
 {
-	RpNode *node = rp_this_node();
+	uint64 last_seq = rp_apply_last_seq(origin);
 	RpApplyState state;
 
+	return last_seq + 1 != origin->alone_from && rp_stream_has(origin->stream, last_seq, 1) &&
+		   rp_apply_next_is_ready(origin, last_seq, begin, deps, &state) &&
+		   !rp_stream_is_large(origin->stream);
+}
+
+/* Return the origin whose next transaction goes into the commit group, or NULL if that ends. */
+static RpApplyOrigin *
+commit_group_next(const RpCommit *commit, P2pBegin *begin, const P2pVector **deps)
+{
+	RpNode *node = rp_this_node();
+
 	/* a change of the catalog, such as a pause, ends the commit group: apply.c must load it */
-	return commit->grouped && commit->n < RP_COMMIT_GROUP_MAX &&
-		   commit->txn.changes < RP_COMMIT_GROUP_CHANGES &&
-		   commit->seq + 1 != commit->origin->alone_from &&
-		   pg_atomic_read_u64(&node->wanted_generation) <= node->loaded_generation &&
-		   rp_apply_next_is_ready(commit->origin, commit->seq, begin, deps, &state) &&
-		   !rp_stream_is_large(commit->origin->stream);
+	if (!commit->grouped || commit->n == RP_COMMIT_GROUP_MAX ||
+		commit->txn.changes >= RP_COMMIT_GROUP_CHANGES ||
+		pg_atomic_read_u64(&node->wanted_generation) > node->loaded_generation)
+		return NULL;
+	if (next_is_groupable(commit->origin, begin, deps))
+		return commit->origin;
+	for (int i = 1; i < node->nmembers && rp_commit_may_mix(commit->origin); i++)
+	{
+		RpApplyOrigin *other = &rp_apply_origins[(commit->origin->slot + i) % node->nmembers];
+
+		if (rp_commit_may_mix(other) && next_is_groupable(other, begin, deps))
+			return commit->nparts > 1 || rp_applied_vector_exists() ? other : NULL;
+	}
+	return NULL;
 }
 
 void
-rp_commit_enter(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
+rp_commit_enter(RpCommit *commit, RpApplyOrigin *origin, const P2pBegin *begin,
+				const P2pVector *deps)
 {
 	RpNode *node = rp_this_node();
-	int slot = commit->origin->slot;
+	int slot = origin->slot;
 	RpApplyTransaction *txn = &commit->txn;
 	RpVersionEntry entry = {(uint16) slot, begin->seq, begin->stamp};
 
-	Assert(commit->n == 0 || (commit->grouped && begin->seq == commit->seq + 1));
+	Assert(commit->n == 0 || commit->grouped);
+	if (origin != commit->origin)
+		rp_keyindex_reveal();
+	commit->origin = origin;
+	commit->seq = begin->seq;
+	part_enter(commit, begin);
 	rp_floor_raise(node, begin->stamp);
 	txn->slot_version = (RpSlotVersion) {(uint16) slot, begin->seq, begin->stamp};
 	txn->version.stamp = begin->stamp;
@@ -264,13 +315,33 @@ rp_commit_enter(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 	txn->streak = 0;
 	rp_notifications_separate();
 	origin_use(commit, begin);
-	commit->n++;
-	commit->seq = begin->seq;
-	commit->stamp = begin->stamp;
 	if (commit->grouped)
-		subtransaction_begin(commit, begin);
+		subtransaction_begin(commit);
 	MemoryContextSwitchTo(TopTransactionContext);
 	rp_versions_put(U64FromFullTransactionId(GetCurrentFullTransactionId()), &entry);
+}
+
+/* Set commit->part for the current transaction, and count that unless it was entered before. */
+static void
+part_enter(RpCommit *commit, const P2pBegin *begin)
+{
+	RpCommitPart *part = commit->parts;
+
+	while (part < commit->parts + commit->nparts && part->origin != commit->origin)
+		part++;
+	if (part == commit->parts + commit->nparts)
+		commit->parts[commit->nparts++] = (RpCommitPart) {commit->origin, begin->seq - 1};
+	commit->part = part;
+	/* the counters of txn cover the whole commit, so rp_commit_leave() adds what is new */
+	part->changes -= commit->txn.changes;
+	part->conflicts -= commit->txn.conflicts;
+	if (begin->seq <= part->seq)
+		return;
+	Assert(begin->seq == part->seq + 1);
+	part->seq = begin->seq;
+	part->stamp = begin->stamp;
+	part->transactions++;
+	commit->n++;
 }
 
 void
@@ -282,6 +353,8 @@ rp_commit_leave(RpCommit *commit)
 	rp_keyless_end();
 	rp_unique_resolve(txn);
 	rp_triggers_end();
+	commit->part->changes += txn->changes;
+	commit->part->conflicts += txn->conflicts;
 	if (commit->grouped)
 		ReleaseCurrentSubTransaction();
 	MemoryContextSwitchTo(TopTransactionContext);
@@ -289,15 +362,15 @@ rp_commit_leave(RpCommit *commit)
 
 /* Begin the subtransaction of the next grouped transaction, and add it to the note. */
 static void
-subtransaction_begin(RpCommit *commit, const P2pBegin *begin)
+subtransaction_begin(RpCommit *commit)
 {
-	RpGroupedTransaction *grouped = &commit->note.transactions[commit->note.n++];
+	const RpMember *member = &rp_this_node()->members[commit->origin->slot];
 
-	Assert(commit->note.n == commit->n && commit->note.n <= RP_COMMIT_GROUP_MAX);
-	Assert(begin->seq == commit->note.first_seq + commit->note.n - 1);
+	Assert(commit->note.n < RP_COMMIT_GROUP_MAX);
 	BeginInternalSubTransaction(NULL);
-	grouped->xid = GetCurrentTransactionId();
-	grouped->stamp = begin->stamp;
+	commit->note.transactions[commit->note.n++] =
+		(RpGroupedTransaction) {GetCurrentTransactionId(), member->roident,
+								commit->txn.slot_version};
 }
 
 /*
@@ -335,6 +408,21 @@ rp_commit_read_ahead(RpCommit *commit, uint64 change)
 	commit->reads_ahead = true;
 	rp_read_ahead(rp_this_node(), commit->origin->slot, commit->seq, change);
 	commit->reads_ahead = false;
+}
+
+void
+rp_commit_change_done(RpCommit *commit)
+{
+	RpApplyTransaction *txn = &commit->txn;
+
+	if (txn->changes % CHANGES_PER_TIMEOUT_UPDATE == 0)
+		timeouts_set(commit);
+	if (txn->changes % CHANGES_PER_CHECK != 0)
+		return;
+	if (!PostmasterIsAlive())
+		proc_exit(1);
+	if (txn->early)
+		rp_early_check(txn, commit->stream);
 }
 
 /* Apply all changes of the transaction that was peeked. */
@@ -388,38 +476,45 @@ items_apply(RpCommit *commit)
 		if (txn->schema_changed)
 			rp_stream_tables_changed(stream);
 		txn->schema_changed = false;
-		if (txn->changes % CHANGES_PER_TIMEOUT_UPDATE == 0)
-			timeouts_set(commit);
-		if (txn->changes % CHANGES_PER_CHECK != 0)
-			continue;
-		if (!PostmasterIsAlive())
-			proc_exit(1);
-		if (txn->early)
-			rp_early_check(txn, stream);
+		rp_commit_change_done(commit);
 	}
 	txn->early = false;
+}
+
+/* Store the progress of a commit group with several origins. */
+static void
+vector_store(const RpCommit *commit)
+{
+	RpNode *node = rp_this_node();
+	P2pVector committing;
+
+	p2p_vector_clear(&committing);
+	for (const RpCommitPart *part = commit->parts; part < commit->parts + commit->nparts; part++)
+		(void) p2p_vector_set(&committing, &node->members[part->origin->slot].origin, part->seq);
+	rp_applied_vector_store(node, &committing);
 }
 
 void
 rp_commit_finish(RpCommit *commit)
 {
 	RpApplyTransaction *txn = &commit->txn;
+	const RpCommitPart *named = &commit->parts[0];
 
 	Assert(!txn->early && !txn->storing_run && txn->opened == NIL);
+	rp_apply_origin_set(rp_this_node(), named->origin->slot, named->seq, named->stamp);
 	if (txn->is_parallel)
-	{
-		rp_apply_origin_set(rp_this_node(), commit->origin->slot, commit->seq, commit->stamp);
 		rp_keyindex_abort(); /* the apply worker keeps the tombstones */
-	}
+	if (commit->nparts > 1)
+		vector_store(commit);
 	if (commit->grouped)
 	{
-		RpVersionEntry entry = {(uint16) commit->origin->slot, commit->seq, commit->stamp};
+		RpVersionEntry entry = {(uint16) named->origin->slot, named->seq, named->stamp};
 
 		rp_versions_put(U64FromFullTransactionId(GetTopFullTransactionId()), &entry);
 		rp_commit_group_note_write(&commit->note);
 		RP_CRASH_POINT("apply_group_before_commit");
 	}
-	else
+	else if (!txn->is_parallel)
 		rp_failure_end(txn);
 	PopActiveSnapshot();
 	RP_CRASH_POINT("apply_before_commit");
@@ -435,30 +530,41 @@ rp_commit_finish(RpCommit *commit)
 	RESUME_INTERRUPTS();
 }
 
-/* Publish the progress and the counters of a commit. */
+/* Publish the progress and the counters of one origin. The caller holds both locks. */
+static void
+part_publish(const RpCommit *commit, const RpCommitPart *part)
+{
+	RpNode *node = rp_this_node();
+	RpOriginProgress *progress = &node->progress->origins[part->origin->slot];
+	RpOriginStatus *applying = &node->applying->origins[part->origin->slot];
+
+	Assert(commit->txn.is_parallel || part->seq == part->origin->applied_seq + part->transactions);
+	part->origin->applied_seq = progress->applied_seq = part->seq;
+	progress->applied_stamp = part->stamp;
+	applying->transactions_applied += part->transactions;
+	applying->changes_superseded += part->superseded;
+	applying->changes_applied += part->changes;
+	applying->conflicts += part->conflicts;
+	applying->error.message[0] = '\0';
+	applying->blocked_us = 0;
+}
+
+/* Publish a commit. Readers see the progress of all its origins advance at once. */
 static void
 progress_publish(const RpCommit *commit)
 {
 	RpNode *node = rp_this_node();
-	RpOriginProgress *progress = &node->progress->origins[commit->origin->slot];
-	RpOriginStatus *applying = &node->applying->origins[commit->origin->slot];
+	const RpCommitPart *named = &commit->parts[0];
+	RpOriginStatus *applying = &node->applying->origins[named->origin->slot];
 	bool captured;
 
-	Assert(commit->txn.is_parallel || commit->seq == commit->origin->applied_seq + commit->n);
-	commit->origin->applied_seq = commit->seq;
 	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
 	rp_progress_write_begin(node);
-	progress->applied_seq = commit->seq;
-	captured = progress->captured_seq >= commit->seq;
-	progress->applied_stamp = commit->stamp;
-	applying->transactions_applied += commit->n;
+	for (int i = 0; i < commit->nparts; i++)
+		part_publish(commit, &commit->parts[i]);
+	captured = node->progress->origins[named->origin->slot].captured_seq >= named->seq;
 	applying->commits_applied++;
 	applying->parallel_commits += commit->txn.is_parallel;
-	applying->changes_superseded += commit->superseded;
-	applying->changes_applied += commit->txn.changes;
-	applying->conflicts += commit->txn.conflicts;
-	applying->error.message[0] = '\0';
-	applying->blocked_us = 0;
 	rp_progress_write_end(node);
 	LWLockRelease(&node->applying->lock);
 	ConditionVariableBroadcast(&node->progress->applied_cv);
@@ -502,7 +608,16 @@ rp_commit_error_context(void *arg)
 bool
 rp_commit_is_attempt(const RpCommit *commit)
 {
-	return commit->early || commit->grouped || commit->txn.storing_run || commit->reads_ahead;
+	return commit->early || commit->grouped || commit->txn.storing_run || commit->txn.met_delete ||
+		   commit->reads_ahead;
+}
+
+void
+rp_commit_met_delete(const RpCommit *commit)
+{
+	/* such conflicts tend to come in numbers, and each one would cost another attempt */
+	for (int i = 0; i < commit->nparts; i++)
+		commit->parts[i].origin->met_delete_until = commit->parts[i].seq + AFTER_DELETE;
 }
 
 /*
@@ -516,6 +631,11 @@ rp_commit_give_up(RpCommit *commit)
 	RpApplyOrigin *origin = commit->origin;
 
 	rp_commit_undo(commit);
+	if (commit->txn.met_delete)
+	{
+		rp_commit_met_delete(commit);
+		return;
+	}
 	/* begun_early already prevents a second early attempt */
 	if (commit->early)
 		return;
@@ -532,6 +652,11 @@ rp_commit_undo(RpCommit *commit)
 {
 	rp_commit_abort();
 	rp_stream_reset(commit->origin->stream);
+	for (int i = 0; i < commit->nparts; i++)
+	{
+		rp_stream_reset(commit->parts[i].origin->stream);
+		commit->parts[i].origin->queued_seq = 0;
+	}
 }
 
 void
@@ -545,6 +670,7 @@ rp_commit_abort(void)
 	AbortOutOfAnyTransaction();
 	rp_keyindex_abort();
 	rp_keysets_abort();
+	rp_new_keys_abort();
 	rp_run_abort();
 	rp_keyless_abort();
 	rp_deferred_abort();

@@ -1,6 +1,6 @@
 /*
  * commit.h
- *	  One local transaction of apply, with one or more transactions of an origin.
+ *	  One local transaction of apply, with one or more transactions of other nodes.
  */
 #ifndef RP_APPLY_COMMIT_H
 #define RP_APPLY_COMMIT_H
@@ -17,18 +17,32 @@
 /* A commit group with this many changes takes no further transaction, because it holds locks. */
 #define RP_COMMIT_GROUP_CHANGES 1000
 
+/* What a local transaction has applied of one origin. */
+typedef struct RpCommitPart
+{
+	RpApplyOrigin *origin;
+	uint64 seq; /* seq and stamp of the origin's last transaction */
+	P2pStamp stamp;
+	int transactions;
+	uint64 changes;
+	uint64 superseded; /* those of the changes that were not written (commit_group.c) */
+	uint64 conflicts;
+} RpCommitPart;
+
 /* The local transaction that apply is working on, and will commit. */
 typedef struct RpCommit
 {
-	RpApplyOrigin *origin;
-	bool grouped;   /* it applies several transactions of the origin, each in a subtransaction */
-	bool early;     /* apply began it before all parts of a large transaction had arrived */
-	int64 began_us; /* when apply began it, by the monotonic clock */
-	int n;          /* number of the origin's transactions that it contains so far */
-	uint64 seq;     /* seq and stamp of the latest of the origin's transactions in this commit */
-	P2pStamp stamp;
-	int superseded;   /* number of updates that it has not written (commit_group.c) */
-	bool reads_ahead; /* so an error is not caused by the last change that was read */
+	RpApplyOrigin *origin; /* of the current transaction */
+	bool grouped;          /* it applies several transactions, each in a subtransaction */
+	bool early;            /* apply began it before all parts of a large transaction had arrived */
+	int64 began_us;        /* when apply began it, by the monotonic clock */
+	int n;                 /* number of transactions that it contains so far */
+	uint64 seq;            /* of the current transaction */
+	/* one for each origin; the commit record names the first */
+	RpCommitPart parts[RP_COMMIT_GROUP_MAX];
+	int nparts;
+	RpCommitPart *part; /* that of `origin` */
+	bool reads_ahead;   /* so an error is not caused by the last change that was read */
 	/* for the error context: the stream that has the changes; NULL if they are in a change set */
 	RpStream *stream;
 	const P2pRelation *set_table; /* else the table of the change that is being written, or NULL */
@@ -46,15 +60,16 @@ typedef struct RpCommit
 void rp_commit_begin(RpCommit *commit, RpApplyOrigin *origin);
 /*
  * Apply the origin's next transaction, and commit. begin and deps are the results of
- * rp_apply_next_is_ready(). Later transactions of the origin may go into the same local commit, as
+ * rp_apply_next_is_ready(). Later transactions of any origin may go into the same local commit, as
  * a commit group. After an ERROR, call rp_commit_give_up() if rp_commit_is_attempt() is true, and
  * rp_commit_undo() otherwise.
  */
 void rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps);
 /*
  * Return whether the commit failed during an optimization, which may fail although nothing is
- * wrong. The optimizations are a commit group, an early transaction (early.h), and the
- * storing of buffered inserts (run.h). If the result is true, call rp_commit_give_up().
+ * wrong. The optimizations are a commit group, an early transaction (early.h), the storing of
+ * buffered inserts (run.h), and the late check of new keys (versions/new_keys.h). If the result is
+ * true, call rp_commit_give_up().
  */
 bool rp_commit_is_attempt(const RpCommit *commit);
 /*
@@ -62,9 +77,11 @@ bool rp_commit_is_attempt(const RpCommit *commit);
  * retried without the optimization that failed.
  */
 void rp_commit_give_up(RpCommit *commit);
+/* After txn.met_delete: let the next attempts look for local deletes after each insert. */
+void rp_commit_met_delete(const RpCommit *commit);
 /*
  * Abort the local transaction with its subtransactions, and discard what apply has noted in memory
- * for it. This also resets the origin's stream.
+ * for it. This also resets the streams of its origins.
  */
 void rp_commit_undo(RpCommit *commit);
 
@@ -79,20 +96,28 @@ void rp_commit_abort(void);
 
 /* Return whether no recent failure keeps transaction seq of an origin out of commit groups. */
 bool rp_commit_may_group(const RpApplyOrigin *origin, uint64 seq);
+/* Return whether the next transaction of an origin may share a commit with other origins. */
+bool rp_commit_may_mix(const RpApplyOrigin *origin);
 
 /*
  * The steps of rp_commit_apply(), for a caller that has the changes itself:
  *
  *	  rp_commit_start()		after rp_commit_begin(), and after setting commit->grouped
- *	  rp_commit_enter()		for each transaction of the origin, before its changes
+ *	  rp_commit_enter()		for each transaction, before its changes
  *	  rp_commit_leave()		after them
  *	  rp_commit_finish()	after rp_apply_close_relations(); commits, and publishes the progress
+ *
+ * A commit group can enter a transaction a second time, for changes that it has postponed. That
+ * takes another of its RP_COMMIT_GROUP_MAX subtransactions.
  */
 void rp_commit_start(RpCommit *commit, const P2pBegin *first);
-void rp_commit_enter(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps);
+void rp_commit_enter(RpCommit *commit, RpApplyOrigin *origin, const P2pBegin *begin,
+					 const P2pVector *deps);
 void rp_commit_leave(RpCommit *commit);
 void rp_commit_finish(RpCommit *commit);
-/* In the apply worker, call this before each change, with its number in its transaction. */
+/* Call this before each change, with its number in its transaction. */
 void rp_commit_read_ahead(RpCommit *commit, uint64 change);
+/* Call this after each change of a stream. It ends an early attempt if that must give way. */
+void rp_commit_change_done(RpCommit *commit);
 
 #endif /* RP_APPLY_COMMIT_H */

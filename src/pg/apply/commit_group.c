@@ -13,6 +13,15 @@
  * is applied again without skipping. The old values of each further update must be those that the
  * previous one writes.
  *
+ * Only an update of the same origin supersedes another.
+ *
+ * Postponed changes. Assume that each order also updates the one row of its warehouse. A parallel
+ * worker cannot write that row before the previous commit group has committed. If it waited there,
+ * all would be serial. So it leaves out the changes of such keys, writes the rest, and then enters
+ * their transactions again. This needs a table without a second unique key, in which the order of
+ * different keys does not matter. A transaction with postponed changes takes two subtransactions,
+ * so its commit group has room for fewer.
+ *
  * A key set needs each version. So the apply worker skips no update of a tracked table. A parallel
  * worker does, and the apply worker adds all versions when it certifies the commit group
  * (parallel.c).
@@ -26,7 +35,7 @@
  * groups. So a commit group stores its marks last, just before its commit.
  *
  * Keys are compared by their bytes here, and only recent ones are remembered. So two changes of one
- * row can remain unlinked. That costs time, but does no harm (parallel.c).
+ * row can remain unlinked. That costs time, but does no harm: see parallel.c, and order_check().
  */
 #include "postgres.h"
 
@@ -41,15 +50,18 @@
 #include "apply/run.h"
 #include "apply/simple.h"
 #include "conflict/handlers.h"
+#include "membership/applied_vector.h"
 #include "node/progress/progress.h"
 #include "node/subjects/ended.h"
+#include "node/workers/worker.h"
 #include "rights/calls.h"
 #include "support/time_limit.h"
 #include "wal/barrier.h"
 
 #define RECENT_KEYS 65536
+#define RECENT_WAYS 4 /* a key can be in so many entries */
 
-/* The last change of a key. Keys whose hashes share an entry replace each other. */
+/* The last change of a key. */
 typedef struct RecentKey
 {
 	uint64 hash;
@@ -96,6 +108,17 @@ key_row(const RpSetChange *change)
 	return change->new_values != NULL ? change->new_values : change->old_values;
 }
 
+bool
+rp_change_is_simple(const RpStreamChange *change)
+{
+	if (change->tag != P2P_TAG_INSERT && change->tag != P2P_TAG_UPDATE &&
+		change->tag != P2P_TAG_DELETE)
+		return false;
+	return change->old_values == NULL ||
+		   keys_are_identical(change->relation, change->old_values,
+							  change->new_values != NULL ? change->new_values : change->old_values);
+}
+
 /* Add the stream's last change to the set. Returns false if it is not simple, or does not fit. */
 static bool
 change_add(RpChangeSet *set, RpStream *stream)
@@ -104,8 +127,7 @@ change_add(RpChangeSet *set, RpStream *stream)
 	RpStreamChange sent;
 	const RpSetChange *change;
 
-	if (!rp_stream_change(stream, &sent) ||
-		(sent.tag != P2P_TAG_INSERT && sent.tag != P2P_TAG_UPDATE && sent.tag != P2P_TAG_DELETE) ||
+	if (!rp_stream_change(stream, &sent) || !rp_change_is_simple(&sent) ||
 		(change = rp_set_add(set, &sent, SIZE_MAX)) == NULL)
 		return false;
 	if (change->table == known_tables)
@@ -116,8 +138,7 @@ change_add(RpChangeSet *set, RpStream *stream)
 			return false;
 		set->tables[change->table].may_skip = rp_simple_may_skip(map);
 	}
-	return change->old_values == NULL ||
-		   keys_are_identical(sent.relation, change->old_values, key_row(change));
+	return true;
 }
 
 /* Add the stream's current transaction. Returns false, with nothing changed, if that fails. */
@@ -137,32 +158,6 @@ transaction_add(RpChangeSet *set, RpStream *stream, const P2pBegin *begin, const
 		return false;
 	}
 	return true;
-}
-
-bool
-rp_commit_group_read(RpNode *node, RpApplyOrigin *origin, RpChangeSet *set)
-{
-	uint64 stored_seq = rp_origin_progress(node, origin->slot).stored_seq;
-	bool is_simple = true;
-	P2pBegin begin;
-	const P2pVector *deps;
-	RpApplyState state;
-
-	rp_set_init(set, RP_COMMIT_GROUP_BYTES, origin->slot);
-	if (rp_apply_last_seq(origin) >= stored_seq)
-		return true;
-	rp_waits_limit(RP_LOCK_TIMEOUT_MS, RP_CAPTURE_TIMEOUT_MS);
-	StartTransactionCommand();
-	PushActiveSnapshot(GetTransactionSnapshot());
-	while (set->used.transactions < RP_COMMIT_GROUP_MAX &&
-		   set->used.changes < RP_COMMIT_GROUP_CHANGES && rp_apply_last_seq(origin) < stored_seq &&
-		   rp_apply_next_is_ready(origin, rp_apply_last_seq(origin), &begin, &deps, &state) &&
-		   (is_simple = transaction_add(set, origin->stream, &begin, deps)))
-		origin->queued_seq = begin.seq;
-	PopActiveSnapshot();
-	CommitTransactionCommand();
-	rp_waits_limit(0, 0);
-	return is_simple || set->used.transactions > 0; /* it may fit into the next set */
 }
 
 /* Return a hash of the table and the key of a change, or 0 if the table has no key. */
@@ -200,30 +195,147 @@ supersedes(const RpSetTable *table, const RpSetChange *later, const RpSetChange 
 	return keys_are_identical(&table->described, later->new_values, earlier->new_values);
 }
 
-void
-rp_commit_group_link(RpChangeSet *set, uint64 number)
+/*
+ * Return the entry of a key, or else the oldest one in its place. With only one choice, the keys of
+ * the open commit groups would often replace each other, and each missed link costs a rollback.
+ */
+static RecentKey *
+recent_key(uint64 hash)
 {
+	RecentKey *ways = &recent_keys[hash % (RECENT_KEYS / RECENT_WAYS) * RECENT_WAYS];
+	RecentKey *oldest = ways;
+
+	for (RecentKey *entry = ways; entry < ways + RECENT_WAYS; entry++)
+	{
+		if (entry->hash == hash)
+			return entry;
+		if (entry->group < oldest->group)
+			oldest = entry;
+	}
+	return oldest;
+}
+
+/* Add n to the postponed changes of a transaction. Return how many subtransactions that adds. */
+static int
+postponed_count(RpChangeSet *set, const RpSetChange *change, int n)
+{
+	int *count = &set->transactions[change->transaction].npostponed;
+
+	if (!change->is_postponed)
+		return 0;
+	*count += n;
+	return (*count > 0) - (*count - n > 0);
+}
+
+/*
+ * Link the changes from `first` on to the last earlier change of their key. Changes that must wait
+ * for a commit group after `committed` are postponed. Return how many subtransactions that adds.
+ */
+static int
+changes_link(RpChangeSet *set, RpSetChange *first, uint64 number, uint64 committed)
+{
+	int added = 0;
+
 	if (recent_keys == NULL)
 		recent_keys = MemoryContextAllocZero(TopMemoryContext, RECENT_KEYS * sizeof(RecentKey));
-	for (RpSetChange *change = set->first; change != NULL; change = change->next)
+	for (RpSetChange *change = first; change != NULL; change = change->next)
 	{
 		const RpSetTable *table = &set->tables[change->table];
 		uint64 hash = key_hash(table, change);
-		RecentKey *last = &recent_keys[hash % RECENT_KEYS];
-		RpSetChange *earlier = last->change;
+		RecentKey *last = recent_key(hash);
+		RpSetChange *earlier = last->hash == hash && last->group == number ? last->change : NULL;
 
 		if (hash == 0)
 			continue;
-		if (last->hash == hash && last->group != number)
-			change->after = last->group;
-		else if (last->hash == hash && supersedes(table, change, earlier))
+		if (last->hash == hash)
+			change->after = earlier != NULL ? earlier->after : last->group;
+		change->is_postponed = table->may_skip && change->after > committed;
+		added += postponed_count(set, change, 1);
+		if (earlier != NULL && supersedes(table, change, earlier))
 		{
 			earlier->is_superseded = true;
-			change->after = earlier->after;
+			added += postponed_count(set, earlier, -1);
 			change->since = earlier->since != NULL ? earlier->since : earlier;
 		}
 		*last = (RecentKey) {hash, number, change};
 	}
+	return added;
+}
+
+/* Return whether the next transaction of an origin is ready and durable. If so, it is peeked. */
+static bool
+next_is_ready(const RpApplyOrigin *origin, P2pBegin *begin, const P2pVector **deps)
+{
+	uint64 last_seq = rp_apply_last_seq(origin);
+	RpApplyState state;
+
+	return last_seq < rp_origin_progress(rp_this_node(), origin->slot).stored_seq &&
+		   rp_apply_next_is_ready(origin, last_seq, begin, deps, &state);
+}
+
+/* Set set->slot to the next other origin that has a transaction. Return false if there is none. */
+static bool
+origin_change(const RpGroupRequest *request, RpChangeSet *set, P2pBegin *begin,
+			  const P2pVector **deps)
+{
+	int nmembers = rp_this_node()->nmembers;
+
+	for (int i = 1; i < nmembers; i++)
+	{
+		const RpApplyOrigin *origin = &rp_apply_origins[set->slot = (set->slot + 1) % nmembers];
+
+		if (request->may_take(origin) && next_is_ready(origin, begin, deps))
+			return true;
+	}
+	return false;
+}
+
+/* The loop of rp_commit_group_read(). Returns false if it has ended at a transaction. */
+static bool
+transactions_add(const RpGroupRequest *request, RpChangeSet *set)
+{
+	/* several origins and postponed changes need a kind of note that 0.1.0 cannot read */
+	bool may_mix = rp_applied_vector_exists();
+	int postponing = 0; /* transactions that need a second subtransaction */
+	P2pBegin begin;
+	const P2pVector *deps;
+
+	/* a change that follows a postponed one must be postponed, too, so keep room for that */
+	while (set->used.transactions + postponing + (postponing > 0) < RP_COMMIT_GROUP_MAX &&
+		   set->used.changes < RP_COMMIT_GROUP_CHANGES &&
+		   (next_is_ready(&rp_apply_origins[set->slot], &begin, &deps) ||
+			(may_mix && set->used.transactions > 0 && origin_change(request, set, &begin, &deps))))
+	{
+		RpApplyOrigin *origin = &rp_apply_origins[set->slot];
+		RpSetChange *last = set->used.last;
+		bool may_postpone = may_mix && set->used.transactions + 1 < RP_COMMIT_GROUP_MAX;
+
+		if (!transaction_add(set, origin->stream, &begin, deps))
+			return false;
+		origin->queued_seq = begin.seq;
+		postponing += changes_link(set, last != NULL ? last->next : set->first, request->number,
+								   may_postpone ? request->committed : PG_UINT64_MAX);
+	}
+	return true;
+}
+
+bool
+rp_commit_group_read(const RpGroupRequest *request, RpChangeSet *set)
+{
+	const RpApplyOrigin *first = request->first;
+	bool is_simple;
+
+	rp_set_init(set, RP_COMMIT_GROUP_BYTES, first->slot);
+	if (rp_apply_last_seq(first) >= rp_origin_progress(rp_this_node(), first->slot).stored_seq)
+		return true;
+	rp_waits_limit(RP_LOCK_TIMEOUT_MS, RP_CAPTURE_TIMEOUT_MS);
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	is_simple = transactions_add(request, set);
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+	rp_waits_limit(0, 0);
+	return is_simple || set->used.transactions > 0; /* it may fit into the next set */
 }
 
 /* Lock the tables of a set, and fill `maps`. They can have changed since the set was read. */
@@ -241,69 +353,141 @@ tables_lock(RpChangeSet *set, RpRelationMap **maps)
 	}
 }
 
-static void
-change_write(RpApplyTransaction *txn, const RpChangeSet *set, RpRelationMap *map,
-			 RpSetChange *change, bool skips)
+/* A commit group that is being written. */
+typedef struct Writing
 {
+	RpCommit *commit;
+	RpChangeSet *set;
+	RpRelationMap *maps[RP_SET_TABLES];
+	bool skips;
+	RpCommitGroupHook hook;
+	int nbehind; /* rows whose updates were skipped, and whose last update is not written yet */
+} Writing;
+
+static void
+change_write(Writing *w, RpSetChange *change)
+{
+	RpCommit *commit = w->commit;
+	RpApplyTransaction *txn = &commit->txn;
+	const RpSetTable *table = &w->set->tables[change->table];
+	bool skips = w->skips && !table->is_tracked;
 	const RpSetChange *judge = skips && change->since != NULL ? change->since : change;
 
+	CHECK_FOR_INTERRUPTS();
+	*rp_applying = (RpOverdueChange) {commit->origin->slot, commit->seq, ++txn->item};
+	if (skips)
+		w->nbehind += change->is_superseded - (change->since != NULL);
+	if ((skips && change->is_superseded) || table->has_marks)
+	{
+		commit->part->superseded += !table->has_marks;
+		txn->changes++;
+		return;
+	}
+	commit->set_table = &table->described;
+	commit->set_tag = change->tag;
+	w->hook(commit, change);
 	if (judge != change)
 	{
 		(void) rp_run_flush(txn); /* with the deps of this transaction */
-		txn->supersedes = true;
-		txn->deps = set->transactions[judge->transaction].deps;
+		txn->deps = w->set->transactions[judge->transaction].deps;
 	}
+	/* another origin can meet a row that is behind, if it writes the key with other bytes */
+	txn->supersedes =
+		judge != change || (skips && table->may_skip && w->nbehind > 0 && commit->nparts > 1);
 	txn->key_hash = (RpKeyHash) {0};
-	rp_apply_change(txn, map, change->tag, judge->old_values, change->new_values);
+	rp_apply_change(txn, w->maps[change->table], change->tag, judge->old_values,
+					change->new_values);
 	change->key = txn->key_hash;
 	txn->supersedes = false;
-	txn->deps = set->transactions[change->transaction].deps;
+	txn->deps = w->set->transactions[change->transaction].deps;
+	commit->set_table = NULL;
+}
+
+/* Return whether this process writes a change in the second pass. */
+static bool
+is_written_last(const Writing *w, const RpSetChange *change)
+{
+	return w->commit->txn.is_parallel && change->is_postponed && !change->is_superseded;
+}
+
+/* Write the postponed changes of all transactions, or all other changes. */
+static void
+pass_write(Writing *w, bool postponed)
+{
+	RpSetChange *change = w->set->first;
+
+	for (int i = 0; i < w->set->used.transactions; i++)
+	{
+		const RpSetTransaction *transaction = &w->set->transactions[i];
+		RpApplyOrigin *origin = &rp_apply_origins[transaction->slot];
+		bool enters = !postponed || transaction->npostponed > 0;
+
+		origin->slot = transaction->slot; /* a parallel worker has not set it */
+		if (enters)
+			rp_commit_enter(w->commit, origin, &transaction->begin, transaction->deps);
+		for (; change != NULL && change->transaction == i; change = change->next)
+		{
+			if (is_written_last(w, change) == postponed)
+				change_write(w, change);
+		}
+		if (enters)
+			rp_commit_leave(w->commit);
+	}
+}
+
+/* Give up if a change has overtaken a postponed one of the same key, which linking has missed. */
+static void
+order_check(const Writing *w)
+{
+	bool may_be_postponed[4096] = {0}; /* by a part of the key's hash */
+
+	for (const RpSetChange *change = w->set->first; change != NULL; change = change->next)
+	{
+		bool *may_be = &may_be_postponed[change->key.h1 % lengthof(may_be_postponed)];
+
+		if (is_written_last(w, change))
+			*may_be = true;
+		else if (*may_be && !change->is_superseded)
+		{
+			for (const RpSetChange *other = w->set->first; other != change; other = other->next)
+			{
+				if (is_written_last(w, other) &&
+					memcmp(&other->key, &change->key, sizeof(RpKeyHash)) == 0)
+					rp_commit_group_give_up("a change has overtaken a postponed one");
+			}
+		}
+	}
 }
 
 void
 rp_commit_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpCommitGroupHook hook)
 {
-	RpApplyTransaction *txn = &commit->txn;
-	RpRelationMap *maps[RP_SET_TABLES] = {0};
-	RpSetChange *change = set->first;
+	Writing w = {commit, set, .skips = skips, .hook = hook};
+	const RpSetTransaction *first = &set->transactions[0];
 	uint64 relations_used = rp_relations_used_by_code;
 
-	rp_commit_begin(commit, &rp_apply_origins[set->slot]);
-	commit->origin->slot = set->slot;
+	rp_commit_begin(commit, &rp_apply_origins[first->slot]);
+	commit->origin->slot = first->slot;
 	commit->grouped = true;
-	rp_commit_start(commit, &set->transactions[0].begin);
-	tables_lock(set, maps);
-	for (int transaction = 0; transaction < set->used.transactions; transaction++)
+	rp_commit_start(commit, &first->begin);
+	tables_lock(set, w.maps);
+	pass_write(&w, false);
+	if (commit->txn.is_parallel)
 	{
-		rp_commit_enter(commit, &set->transactions[transaction].begin,
-						set->transactions[transaction].deps);
-		for (; change != NULL && change->transaction == transaction; change = change->next)
-		{
-			bool skips_here = skips && !set->tables[change->table].is_tracked;
-
-			CHECK_FOR_INTERRUPTS();
-			*rp_applying = (RpOverdueChange) {set->slot, commit->seq, ++txn->item};
-			commit->superseded += skips_here && change->is_superseded;
-			if ((skips_here && change->is_superseded) || set->tables[change->table].has_marks)
-				continue;
-			commit->set_table = &set->tables[change->table].described;
-			commit->set_tag = change->tag;
-			hook(commit, change);
-			change_write(txn, set, maps[change->table], change, skips_here);
-			commit->set_table = NULL;
-		}
-		rp_commit_leave(commit);
+		pass_write(&w, true);
+		order_check(&w);
 	}
-	txn->changes += commit->superseded;
 	rp_applying->change = 0;
-	rp_apply_close_relations(txn);
+	rp_apply_close_relations(&commit->txn);
 	if (skips && rp_relations_used_by_code != relations_used)
-		rp_apply_require_alone(txn);
+		rp_apply_require_alone(&commit->txn);
 }
 
 void
 rp_commit_group_commit(RpCommit *commit, const RpChangeSet *set)
 {
+	RpApplyTransaction *txn = &commit->txn;
+
 	for (const RpSetChange *change = set->first; change != NULL; change = change->next)
 	{
 		RpRelationMap *map;
@@ -312,12 +496,16 @@ rp_commit_group_commit(RpCommit *commit, const RpChangeSet *set)
 			continue;
 		if ((map = rp_simple_map(set, change->table)) == NULL)
 			rp_commit_group_give_up("a table has changed");
+		/* a mark is a message of its own origin */
+		txn->slot_version = rp_set_version(&set->transactions[change->transaction]);
+		txn->version = rp_version_of(txn->node, &txn->slot_version);
+		txn->deps = set->transactions[change->transaction].deps;
 		/* the snapshot of the commit group may be older than the commit of the previous one */
 		PushActiveSnapshot(GetTransactionSnapshot());
-		rp_apply_change(&commit->txn, map, change->tag, change->old_values, change->new_values);
+		rp_apply_change(txn, map, change->tag, change->old_values, change->new_values);
 		PopActiveSnapshot();
 	}
-	rp_apply_close_relations(&commit->txn);
+	rp_apply_close_relations(txn);
 	rp_commit_finish(commit);
 }
 

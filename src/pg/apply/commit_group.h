@@ -14,25 +14,34 @@
 /* The size of the memory for a commit group. A transaction that does not fit is not simple. */
 #define RP_COMMIT_GROUP_BYTES ((size_t) 1024 * 1024)
 
+/* How backlog.c wants a commit group to be read. */
+typedef struct RpGroupRequest
+{
+	RpApplyOrigin *first; /* the origin of the first transaction */
+	/* whether the commit group may go on with another origin */
+	bool (*may_take)(const RpApplyOrigin *origin);
+	uint64 number;    /* greater than that of all earlier commit groups */
+	uint64 committed; /* no change is postponed for a commit group up to this number */
+} RpGroupRequest;
+
 /*
- * Read the next transactions of an origin that are ready and durable into `set`, which has
- * RP_COMMIT_GROUP_BYTES. Advances origin->queued_seq. The set can remain empty. Returns false if
- * the first transaction is not simple. Call outside of a transaction.
+ * Read the next transactions that are ready and durable into `set`, which has
+ * RP_COMMIT_GROUP_BYTES, and link their changes to earlier ones of the same key. Advances
+ * queued_seq of their origins. The set can remain empty. Returns false if the first transaction is
+ * not simple. After an ERROR, set->slot is the origin that was being read. Call outside of a
+ * transaction.
  */
-bool rp_commit_group_read(RpNode *node, RpApplyOrigin *origin, RpChangeSet *set);
-/*
- * Find the changes of a commit group whose key an earlier change has, too. Sets their fields
- * `after`, is_superseded and `since`. `number` must be greater with each call.
- */
-void rp_commit_group_link(RpChangeSet *set, uint64 number);
+bool rp_commit_group_read(const RpGroupRequest *request, RpChangeSet *set);
+/* Return whether a change is simple, apart from its table. */
+bool rp_change_is_simple(const RpStreamChange *change);
 
 /* Called before a change is written. */
 typedef void (*RpCommitGroupHook)(RpCommit *commit, const RpSetChange *change);
 
 /*
  * Begin a local transaction, and write the rows of a commit group. Superseded updates are left out
- * if `skips` is true. Call rp_commit_group_commit() next, or rp_commit_group_abort() after an
- * ERROR.
+ * if `skips` is true. A parallel worker writes the postponed changes last. Call
+ * rp_commit_group_commit() next, or rp_commit_group_abort() after an ERROR.
  */
 void rp_commit_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpCommitGroupHook hook);
 /* Store the marks of a commit group that is written, and commit it. All earlier commit groups must

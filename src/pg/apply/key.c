@@ -29,7 +29,8 @@
  *	     key. Any earlier one has been deleted. Only now do we check whether capture still has to
  *	     decode a local delete (wal/local_deletes.h), and wait for it if so. If the key's tombstone
  *	     is greater than our version, our row is removed again. If we checked before the insert, a
- *	     client could insert and delete the key in between, unnoticed.
+ *	     client could insert and delete the key in between, unnoticed. An insert without a conflict
+ *	     leaves this step to the end of its commit (versions/new_keys.c).
  *
  * Most changes meet no concurrent write: an update finds a row whose version its origin had seen,
  * and an insert finds no row. For these, change_optimistic() replaces step 2 by one index lookup
@@ -72,11 +73,14 @@
 #include "tables/excluded.h"
 #include "tables/placement_label.h"
 #include "versions/key_index.h"
+#include "versions/new_keys.h"
 #include "versions/own_log.h"
 #include "versions/references.h"
 #include "versions/row_version.h"
 #include "versions/step.h"
 
+static bool row_decides(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
+						TupleTableSlot *key);
 static void references_read(RpApplyTransaction *txn, RpOpenRelation *open);
 static bool key_has_row(RpOpenRelation *open, TupleTableSlot *key);
 static bool key_is_plain(RpOpenRelation *open, TupleTableSlot *key);
@@ -116,11 +120,12 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 	if (is_plain && base == NULL && change_optimistic(txn, open, op, key))
 		return;
 	/*
-	 * Only the optimistic way is right for a parallel worker, which knows no tombstones, and for an
-	 * update that stands for skipped ones. An early attempt cannot use key sets or displaced rows.
-	 * The error makes the caller retry in another way.
+	 * Mostly, only the optimistic way is right for a parallel worker, which knows no tombstones. So
+	 * it is for an update that stands for skipped ones. An early attempt cannot use key sets or
+	 * displaced rows. The error makes the caller retry in another way.
 	 */
-	if (txn->is_parallel || txn->supersedes || (txn->early && !is_plain))
+	if ((txn->is_parallel && !row_decides(txn, open, op, key)) || txn->supersedes ||
+		(txn->early && !is_plain))
 		rp_apply_require_alone(txn);
 	if (op == P2P_OP_UPDATE && open->references != NULL)
 		references_read(txn, open);
@@ -152,6 +157,21 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 	/* the local row was not the one whose values the writer has omitted */
 	if (lacks_values && (txn->conflicts != conflicts || (base != NULL && !*has_base)))
 		rp_unverified_add(open->map->relid);
+}
+
+/*
+ * Return whether a parallel worker may resolve a conflict. It needs no tombstone for that if the
+ * change meets a row, which is then locked. A commit group is cheap to repeat, so only the worker
+ * of a large transaction does this.
+ */
+static bool
+row_decides(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key)
+{
+	bool is_complete =
+		op == P2P_OP_DELETE || (op == P2P_OP_UPDATE && open->references == NULL &&
+								memchr(open->unavailable, true, open->map->natts) == NULL);
+
+	return txn->is_large && is_complete && rp_row_find(open, key, open->local);
 }
 
 /* Complete open->incoming with the values to which the update refers. */
@@ -240,7 +260,11 @@ change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 			if (!insert_optimistic(txn, open))
 				return false;
 			/* if the index was complete, the tombstone above is still the greatest one */
-			if (rp_apply_deletes_catch_up(txn, relid))
+			if (!rp_apply_deletes_are_new(txn, relid))
+				break;
+			if (txn->notes_new_keys)
+				rp_new_key_note(txn, relid, hash);
+			else
 				rp_insert_reconsider(txn, open, op, key);
 			break;
 		case P2P_UPDATE_ROW:

@@ -25,7 +25,7 @@ void rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tupl
  * Compare a row that apply has just inserted with the local deletes of its key. If a delete has the
  * greater version, remove the row again. Record the conflict, if there is one. open->incoming is
  * the row as it arrived, and open->store is the inserted row. Call this if
- * rp_apply_deletes_catch_up() returns true after the insert.
+ * rp_apply_deletes_are_new() returns true after the insert.
  */
 void rp_insert_reconsider(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
 						  TupleTableSlot *key);

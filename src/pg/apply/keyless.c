@@ -197,8 +197,8 @@ table_of(RpApplyTransaction *txn, Oid relid)
 	MemoryContextSwitchTo(old);
 	table->query.txn = txn;
 	table->query.relid = relid;
-	/* the table lock blocks further local truncates */
-	(void) rp_apply_deletes_catch_up(txn, relid);
+	/* an insert can lose only to a TRUNCATE, and the table lock blocks further local ones */
+	(void) rp_apply_deletes_catch_up(txn, InvalidOid);
 	if (rp_keyindex_tombstone(relid, (RpKeyHash) {0}, &table->truncated))
 		table->query.truncated = rp_version_of(txn->node, &table->truncated);
 	return table;

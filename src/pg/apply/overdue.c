@@ -84,7 +84,8 @@ last_end_follow(void)
 
 	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
 	{
-		rp_apply_origins[slot].serial_until = rp_offered_seqs[slot];
+		rp_apply_origins[slot].serial_until = rp_apply_origins[slot].own_until =
+			rp_offered_seqs[slot];
 		rp_offered_seqs[slot] = 0;
 	}
 	if (ended.change == 0)

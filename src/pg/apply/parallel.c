@@ -17,10 +17,10 @@
  *					that have the change's old values. So a counter has the sum of its deltas.
  *	  tables		It also certifies that the tables are simple, while the worker has locked them.
  *	  order			A commit group is certified only when the previous one is visible.
- *	  progress		The worker holds the replication origin only for its commit.
+ *	  progress		The worker holds a replication origin only for its commit.
  *
  * A change waits for an earlier commit group that is known to have the same key. That avoids
- * rollbacks.
+ * rollbacks. If possible, the worker writes the other changes first (commit_group.c).
  *
  * No deadlock lasts. The first commit group of the queue waits for a lock for RP_LOCK_TIMEOUT_MS at
  * most, and then all commit groups give way. So the deadlock detector is not told of the wait for
@@ -91,56 +91,72 @@ state_await(RpPoolWorker *worker, RpTaskState state)
 	RESUME_CANCEL_INTERRUPTS();
 }
 
-/* Return whether a transaction of a set had seen a version. */
+/* Return whether a transaction had seen a version. */
 static bool
-has_seen(RpNode *node, const RpChangeSet *set, int transaction, const RpSlotVersion *version)
+has_seen(RpNode *node, const RpSetTransaction *transaction, const RpSlotVersion *version)
 {
-	P2pDot dot = {node->members[set->slot].origin, set->transactions[transaction].begin.seq};
+	P2pDot dot = {node->members[transaction->slot].origin, transaction->begin.seq};
 	P2pVersion seen = rp_version_of(node, version);
 
-	return p2p_in_past(&seen.dot, &dot, set->transactions[transaction].deps);
+	return p2p_in_past(&seen.dot, &dot, transaction->deps);
+}
+
+bool
+rp_parallel_key_certify(const RpSetTransaction *judge, Oid relid, RpKeyHash key)
+{
+	RpNode *node = rp_this_node();
+	RpSlotVersion known;
+
+	if (rp_displaced_may_be_in_table(relid) && rp_displaced_may_have_key(key))
+		return false;
+	if (rp_keyindex_tombstone(relid, key, &known) && !has_seen(node, judge, &known))
+		return false;
+	/* the xmin of a row that was copied or rewritten does not show its version */
+	return !rp_keyindex_any(key, &known) || has_seen(node, judge, &known);
 }
 
 /* Return whether the tables that a worker has written are simple, and fill `maps`. */
 static bool
 tables_certify(RpNode *node, const RpChangeSet *set, RpChangeSet *written, RpRelationMap **maps)
 {
+	Oid inserted[RP_SET_TABLES];
+	int ninserted = 0;
+
 	for (int i = 0; i < set->used.tables; i++)
 	{
 		maps[i] = rp_simple_map(set, i);
 		if (maps[i] == NULL || maps[i]->relid != written->tables[i].relid)
 			return false;
 		if (set->tables[i].has_inserts)
-			(void) rp_apply_deletes_catch_up(&(RpApplyTransaction) {.node = node}, maps[i]->relid);
+			inserted[ninserted++] = maps[i]->relid;
 		rp_displaced_touch(maps[i]->relid);
 	}
+	(void) rp_apply_deletes_catch_up_all(node, inserted, ninserted);
 	return true;
 }
 
 /* Return whether no tombstone and no displaced row would have mattered. Notes the deletes. */
 static bool
-keys_certify(RpNode *node, const RpChangeSet *set, RpChangeSet *written)
+keys_certify(const RpChangeSet *set, RpChangeSet *written)
 {
+	int slot = set->transactions[0].slot;
+
 	for (const RpSetChange *change = set->first; change != NULL; change = change->next)
 	{
 		RpKeyHash key = ((RpSetChange *) rp_set_in_copy(set, written, change))->key;
-		const P2pBegin *begin = &set->transactions[change->transaction].begin;
+		RpSlotVersion version = rp_set_version(&set->transactions[change->transaction]);
 		int judge = (change->since != NULL ? change->since : change)->transaction;
-		Oid relid = written->tables[change->table].relid;
-		RpSlotVersion known;
 
 		if (change->is_superseded)
 			continue;
-		if (rp_displaced_may_be_in_table(relid) && rp_displaced_may_have_key(key))
-			return false;
-		if (rp_keyindex_tombstone(relid, key, &known) && !has_seen(node, set, judge, &known))
-			return false;
-		/* the xmin of a row that was copied or rewritten does not show its version */
-		if (rp_keyindex_any(key, &known) && !has_seen(node, set, judge, &known))
+		if (version.slot != slot)
+			rp_keyindex_reveal();
+		slot = version.slot;
+		if (!rp_parallel_key_certify(&set->transactions[judge],
+									 written->tables[change->table].relid, key))
 			return false;
 		if (change->tag == P2P_TAG_DELETE)
-			rp_keyindex_delete(key,
-							   &(RpSlotVersion) {(uint16) set->slot, begin->seq, begin->stamp});
+			rp_keyindex_delete(key, &version);
 	}
 	return true;
 }
@@ -150,6 +166,7 @@ static bool
 key_sets_certify(RpNode *node, const RpChangeSet *set, RpRelationMap **maps)
 {
 	RpApplyTransaction txn = {.node = node};
+	const RpSetTransaction *previous = NULL;
 	bool is_right = true;
 
 	txn.change_context =
@@ -158,9 +175,9 @@ key_sets_certify(RpNode *node, const RpChangeSet *set, RpRelationMap **maps)
 	{
 		const RpSetTransaction *grouped = &set->transactions[change->transaction];
 
-		txn.item = grouped->begin.seq == txn.slot_version.seq ? txn.item + 1 : 1;
-		txn.slot_version =
-			(RpSlotVersion) {(uint16) set->slot, grouped->begin.seq, grouped->begin.stamp};
+		txn.item = grouped == previous ? txn.item + 1 : 1;
+		txn.slot_version = rp_set_version(grouped);
+		previous = grouped;
 		if (rp_handlers_of(maps[change->table]->relid) == NULL)
 			continue;
 		txn.version = rp_version_of(node, &txn.slot_version);
@@ -172,20 +189,21 @@ key_sets_certify(RpNode *node, const RpChangeSet *set, RpRelationMap **maps)
 	return is_right;
 }
 
-/* Return whether a worker was right to write `written`, its copy of `set`. */
-static bool
-certify(RpNode *node, const RpChangeSet *set, RpChangeSet *written)
+bool
+rp_parallel_set_certify(RpPoolWorker *worker, const RpChangeSet *set)
 {
+	RpNode *node = rp_this_node();
+	RpChangeSet *written = &worker->mailbox->set;
 	RpRelationMap *maps[RP_SET_TABLES] = {0};
 
 	return tables_certify(node, set, written, maps) && key_sets_certify(node, set, maps) &&
-		   keys_certify(node, set, written);
+		   keys_certify(set, written);
 }
 
 bool
-rp_parallel_commit(RpNode *node, RpPoolWorker *worker, const RpChangeSet *set)
+rp_parallel_commit(RpPoolWorker *worker, const RpChangeSet *set, RpCertify certify)
 {
-	uint64 last_seq = set->transactions[set->used.transactions - 1].begin.seq;
+	const RpSetTransaction *first = &set->transactions[0];
 	bool is_right;
 
 	state_await(worker, RP_TASK_POSTED);
@@ -194,7 +212,7 @@ rp_parallel_commit(RpNode *node, RpPoolWorker *worker, const RpChangeSet *set)
 	rp_waits_limit(RP_LOCK_TIMEOUT_MS, RP_CAPTURE_TIMEOUT_MS);
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
-	is_right = certify(node, set, &worker->mailbox->set);
+	is_right = certify(worker, set);
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 	rp_waits_limit(0, 0);
@@ -205,13 +223,14 @@ rp_parallel_commit(RpNode *node, RpPoolWorker *worker, const RpChangeSet *set)
 		state_await(worker, RP_TASK_CERTIFIED);
 	}
 	/* the worker can have ended before or after its commit */
-	if (rp_origin_progress(node, set->slot).applied_seq != last_seq)
+	if (rp_origin_progress(rp_this_node(), first->slot).applied_seq < first->begin.seq)
 	{
 		rp_keyindex_abort();
 		rp_keysets_abort();
 		return false;
 	}
-	rp_apply_origins[set->slot].applied_seq = last_seq;
+	for (const RpSetTransaction *next = first; next < first + set->used.transactions; next++)
+		rp_apply_origins[next->slot].applied_seq = next->begin.seq;
 	rp_keyindex_commit();
 	rp_keysets_commit();
 	return true;

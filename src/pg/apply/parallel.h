@@ -19,11 +19,20 @@ void rp_parallel_begin(RpPoolWorker *worker, const RpChangeSet *set, uint64 comm
 /* Tell a reserved writer that all commit groups up to `committed` are visible. */
 void rp_parallel_tell(RpPoolWorker *worker, uint64 committed);
 /*
- * When a commit group is next in commit order: wait for its writer, and let it commit if the result
- * is right. Returns whether it has committed. It has not if this raises an ERROR. Call
- * rp_parallel_end() in any case.
+ * Return whether a writer was right to write what it has. The function also notes the deletes in
+ * the key index. It runs in a transaction of the apply worker.
  */
-bool rp_parallel_commit(RpNode *node, RpPoolWorker *worker, const RpChangeSet *set);
+typedef bool (*RpCertify)(RpPoolWorker *worker, const RpChangeSet *set);
+/* The RpCertify for a commit group. */
+bool rp_parallel_set_certify(RpPoolWorker *worker, const RpChangeSet *set);
+/* For an RpCertify: return whether no tombstone and no displaced row concerns a change. */
+bool rp_parallel_key_certify(const RpSetTransaction *judge, Oid relid, RpKeyHash key);
+/*
+ * When the transactions of a set are next in commit order: wait for their writer, and let it commit
+ * if the result is right. Returns whether it has committed. It has not if this raises an ERROR.
+ * Call rp_parallel_end() in any case.
+ */
+bool rp_parallel_commit(RpPoolWorker *worker, const RpChangeSet *set, RpCertify certify);
 /* Let a writer roll back unless it has committed, wait for that, and end its reservation. */
 void rp_parallel_end(RpPoolWorker *worker);
 

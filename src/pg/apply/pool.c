@@ -3,8 +3,9 @@
  *	  Starts and ends the parallel workers of apply, and gives them their tasks.
  *
  * A writer applies a commit group ahead of the commit order (parallel.c). A reader only reads the
- * pages that changes will need (reader.c). Apply never needs a worker: it does the work itself if
- * none can start, or if one fails.
+ * pages that changes will need (reader.c). A third kind applies a large transaction (large.c), and
+ * can have readers of its own. Apply never needs a worker: it does the work itself if none can
+ * start, or if one fails.
  *
  * The apply worker exits only after its workers. So no other code has to know of them. When the
  * apply worker is gone, nothing is applied, and the progress in shared memory is complete.
@@ -29,6 +30,7 @@
 static RpPoolWorker workers[RP_APPLY_WORKERS_LIMIT];
 static int nworkers = 0;
 static RpBackoff start_retry;
+static RpMailbox *own_mailbox = NULL; /* in a parallel worker that has a pool itself */
 
 RpTaskState
 rp_task_state(RpMailbox *mailbox)
@@ -62,9 +64,33 @@ static void
 workers_end(int code, Datum arg)
 {
 	foreach_worker(worker)
-		TerminateBackgroundWorker(worker->handle);
+	{
+		if (!rp_task_advance(worker->mailbox, RP_TASK_NONE, RP_TASK_DISMISSED))
+			TerminateBackgroundWorker(worker->handle);
+	}
 	foreach_worker(worker)
 		(void) WaitForBackgroundWorkerShutdown(worker->handle);
+}
+
+void
+rp_pool_nest(RpMailbox *own)
+{
+	own_mailbox = own;
+}
+
+/* Return how many more workers replp2p.apply_workers allows, and tell the other pools of that. */
+static int
+workers_share(void)
+{
+	int allowed = (own_mailbox != NULL ? own_mailbox->max_workers : rp_apply_workers) - nworkers;
+
+	foreach_worker(worker)
+		allowed -= worker->mailbox->workers;
+	foreach_worker(worker)
+		worker->mailbox->max_workers = worker->mailbox->workers + allowed;
+	if (own_mailbox != NULL)
+		own_mailbox->workers = nworkers;
+	return allowed;
 }
 
 /* Estimate how many more background workers the server can start. */
@@ -104,6 +130,7 @@ worker_start(RpPoolWorker *worker, const RpPoolKind *kind)
 	}
 	*worker = (RpPoolWorker) {kind, handle, segment, mailbox, false, rp_monotonic_us()};
 	nworkers++;
+	(void) workers_share();
 	return true;
 }
 
@@ -112,7 +139,7 @@ rp_pool_grow(const RpPoolKind *kind, int limit)
 {
 	RpPoolWorker *entry = workers;
 
-	if (nworkers >= rp_apply_workers || !rp_backoff_is_due(&start_retry))
+	if (workers_share() <= 0 || !rp_backoff_is_due(&start_retry))
 		return NULL;
 	foreach_worker(worker)
 		limit -= worker->kind == kind;
@@ -180,7 +207,8 @@ rp_pool_upkeep(void)
 		int64 due_us =
 			(rp_eager_workers ? rp_monotonic_us() : worker->used_us) + IDLE_MS * INT64CONST(1000);
 
-		Assert(!worker->is_reserved);
+		if (worker->is_reserved)
+			continue;
 		if (rp_pool_has_ended(worker))
 		{
 			if (rp_task_state(worker->mailbox) != RP_TASK_DISMISSED)
@@ -195,4 +223,5 @@ rp_pool_upkeep(void)
 		else
 			rp_apply_wake_by(due_us);
 	}
+	(void) workers_share();
 }

@@ -9,6 +9,7 @@
 
 #include "postmaster/bgworker.h"
 #include "storage/dsm.h"
+#include "storage/fileset.h"
 #include "storage/latch.h"
 
 #include "apply/change_set.h"
@@ -47,6 +48,11 @@ typedef struct RpMailbox
 	int64 read_us;              /* how long it has read pages */
 	int64 reads;                /* and how many */
 	XLogRecPtr commit_end;
+	/* the worker of a large transaction (large.c) */
+	FileSet files;        /* has the keys that it has written */
+	bool has_given_way;   /* it has failed only because it had begun early */
+	volatile int workers; /* its own readers */
+	volatile int max_workers;
 	RpChangeSet set; /* the task; must be last */
 } RpMailbox;
 
@@ -73,6 +79,8 @@ typedef struct RpPoolWorker
  * kinds, or the server has few free processes. Returns it, or NULL. It can get a task at once.
  */
 RpPoolWorker *rp_pool_grow(const RpPoolKind *kind, int limit);
+/* In a parallel worker: let its own workers count as those of the apply worker. */
+void rp_pool_nest(RpMailbox *own);
 /* Return a worker that has started, and waits for a task, or NULL. */
 RpPoolWorker *rp_pool_idle(const RpPoolKind *kind);
 /* Return the number of workers of a kind that have started. */
@@ -81,7 +89,7 @@ int rp_pool_size(const RpPoolKind *kind);
 void rp_pool_post(RpPoolWorker *worker, const RpChangeSet *set);
 /* Return whether the process of a worker has ended, or will never start. */
 bool rp_pool_has_ended(const RpPoolWorker *worker);
-/* Dismiss the workers that were idle for a while. No worker may be reserved. */
+/* Dismiss the workers that were idle for a while. */
 void rp_pool_upkeep(void);
 
 /* Return the state of a task. Afterwards, all that was written before that state is visible. */

@@ -167,7 +167,8 @@ rp_apply_others_are_ready(int slot)
 		RpApplyState state;
 
 		/* an incomplete transaction, or one that waits for its retry, does not count */
-		if (other == slot || origin->stream == NULL || origin->retry.due_us > rp_monotonic_us() ||
+		if (other == slot || origin->stream == NULL || origin->is_with_worker ||
+			origin->retry.due_us > rp_monotonic_us() ||
 			!rp_stream_has(origin->stream, origin->applied_seq, 1))
 			continue;
 		if (rp_apply_next_is_ready(origin, origin->applied_seq, &begin, &deps, &state))

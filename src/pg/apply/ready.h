@@ -23,7 +23,7 @@ typedef struct RpApplyOrigin
 	int slot;
 	RpStream *stream;    /* reads the origin's log; NULL until the worker has noticed the member */
 	uint64 applied_seq;  /* last seq that is applied; only the apply worker writes it */
-	uint64 queued_seq;   /* last seq in the queue of backlog.c; 0 while that is not running */
+	uint64 queued_seq;   /* last seq in an open commit group, or in the queue of backlog.c */
 	uint64 serial_until; /* transactions up to this seq do not go into that queue */
 	int serial_groups;   /* grows with each such exception, and extends the next one */
 	RpBackoff retry;     /* delay before the next transaction is retried after a failure */
@@ -36,6 +36,8 @@ typedef struct RpApplyOrigin
 	uint64 alone_until; /* ... up to this one are applied one by one, not in commit groups */
 	/* transactions up to this seq are applied without buffering inserts (run.h) */
 	uint64 careful_until;
+	/* transactions up to this seq look for local deletes after each insert (versions/new_keys.h) */
+	uint64 met_delete_until;
 	/*
 	 * Seq of the transaction during which the previous worker exited. In that transaction, triggers
 	 * fire after each change.
@@ -43,7 +45,9 @@ typedef struct RpApplyOrigin
 	uint64 suspect_seq;
 	/* number of transactions that are applied one by one after a commit group has failed */
 	uint64 alone;
-	uint64 begun_early; /* seq of the last transaction that was begun early */
+	uint64 begun_early;  /* seq of the last transaction that was begun early */
+	uint64 own_until;    /* large transactions up to this seq go to no parallel worker */
+	bool is_with_worker; /* a parallel worker is writing the next transaction (large.c) */
 } RpApplyOrigin;
 
 /* The apply worker's state for each origin, indexed by slot. apply.c and commit.c maintain it. */

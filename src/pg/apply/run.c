@@ -16,8 +16,8 @@
  *	  - no insert into the table has met a row lately (RpRelationMap.insert_lookups).
  *
  * Each row is inserted without a lookup, for the reason that key.c gives: the unique index
- * reports an existing row. A row that meets one is removed again and applied the usual way. Once
- * all rows are in the index, apply checks once for local deletes that are not decoded yet.
+ * reports an existing row. A row that meets one is removed again and applied the usual way. Local
+ * deletes that are not decoded yet are considered once all rows are in the index.
  *
  * An error while a run is stored cannot be blamed on the change that was read last. So it is not
  * recorded: the transaction is applied again without runs (commit.c).
@@ -43,6 +43,7 @@
 #include "rows/row.h"
 #include "server/compat_indexes.h"
 #include "versions/key_index.h"
+#include "versions/new_keys.h"
 #include "versions/own_log.h"
 
 #define RUN_FROM 8
@@ -207,7 +208,8 @@ run_store(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset **met)
 static void
 run_reconsider(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset *met)
 {
-	bool deletes = rp_apply_deletes_catch_up(txn, open->map->relid);
+	Oid relid = open->map->relid;
+	bool deletes = rp_apply_deletes_are_new(txn, relid);
 
 	if (!deletes && met == NULL)
 		return;
@@ -219,6 +221,8 @@ run_reconsider(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset *met)
 		row_restore(open, open->run[i]);
 		if (bms_is_member(i, met))
 			rp_insert_again(txn, open);
+		else if (txn->notes_new_keys)
+			rp_new_key_note(txn, relid, rp_key_hash(open->map, open->incoming));
 		else
 			rp_insert_reconsider(txn, open, P2P_OP_INSERT, open->incoming);
 		CHECK_FOR_INTERRUPTS();

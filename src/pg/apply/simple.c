@@ -69,10 +69,15 @@ simplicity_of(const RpRelationMap *map)
 RpRelationMap *
 rp_simple_map(const RpChangeSet *set, int table)
 {
-	const P2pRelation *described = &set->tables[table].described;
-	/* later transactions have seen all schema changes that this one has seen */
-	const RpSetTransaction *first = &set->transactions[set->tables[table].transaction];
-	RpSlotVersion version = {(uint16) set->slot, first->begin.seq, first->begin.stamp};
+	/* later transactions of the origin have seen all schema changes that this one has seen */
+	return rp_simple_map_of(&set->tables[table].described,
+							&set->transactions[set->tables[table].transaction]);
+}
+
+RpRelationMap *
+rp_simple_map_of(const P2pRelation *described, const RpSetTransaction *first)
+{
+	RpSlotVersion version = rp_set_version(first);
 	RpRelationMap *map;
 
 	if (strcmp(described->schema, RP_SCHEMA) == 0 &&

@@ -15,6 +15,8 @@
  * worker knows recent schema changes.
  */
 RpRelationMap *rp_simple_map(const RpChangeSet *set, int table);
+/* The same for any table, as transaction `first` describes it. */
+RpRelationMap *rp_simple_map_of(const P2pRelation *described, const RpSetTransaction *first);
 /* Return whether one commit has to write only the last version of each row of a simple table. */
 bool rp_simple_may_skip(const RpRelationMap *map);
 

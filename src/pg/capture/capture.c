@@ -28,7 +28,8 @@
  *					 the captured vector at this place in the WAL.
  *	  remote		 Was committed by apply, under a replication origin of ours. origin_lsn is its
  *					 seq, origin_timestamp its stamp. It raises the captured vector, and its version
- *					 goes into the version index.
+ *					 goes into the version index. A commit group does that for each of its
+ *					 transactions, which a note lists (wal/commit_group_note.c).
  *	  returned row	 A displaced row has come back under its old version
  *					 (conflict/displaced_follow.c). Only the version index gets an entry. If the
  *					 version is another node's, the commit looks like a remote one, but its seq is
@@ -654,8 +655,25 @@ commit_refill(RpCapture *capture, int slot)
 static bool
 is_commit_group(const RpCommitGroupNote *note, const RpCommitRecord *commit)
 {
-	return note->n > 0 && note->xid == commit->xid &&
-		   note->first_seq + note->n - 1 == commit->origin_lsn;
+	for (int i = 0; i < note->n && note->xid == commit->xid; i++)
+	{
+		if (note->transactions[i].version.seq == commit->origin_lsn &&
+			note->transactions[i].version.stamp == commit->origin_timestamp)
+			return true;
+	}
+	return false;
+}
+
+/* Return the version of a grouped transaction. slot is that of the commit's origin. */
+static RpVersionEntry
+grouped_version(RpCapture *capture, const RpGroupedTransaction *grouped, int slot)
+{
+	if (grouped->origin != InvalidRepOriginId)
+		slot = rp_capture_origin_slot(capture, grouped->origin);
+	/* an origin is dropped only when the slot is confirmed beyond its last commit */
+	if (slot <= RP_SELF)
+		elog(ERROR, "replication origin %u of a commit group is unknown", grouped->origin);
+	return (RpVersionEntry) {(uint16) slot, grouped->version.seq, grouped->version.stamp};
 }
 
 /* Put the version entries of a remote commit, which contains one transaction or a commit group. */
@@ -666,35 +684,43 @@ remote_versions_put(RpCapture *capture, int slot)
 	const RpCommitGroupNote *note = &capture->commit_group;
 	RpVersionEntry entry = {(uint16) slot, commit->origin_lsn, commit->origin_timestamp};
 
-	entry.returned = capture->caught_up && entry.seq <= capture->captured[slot];
 	if (!is_commit_group(note, commit))
 	{
+		entry.returned = capture->caught_up && entry.seq <= capture->captured[slot];
 		rp_capture_versions_put(commit, &entry);
 		return;
 	}
 	rp_versions_put(commit->full_xid, &entry);
 	for (int i = 0; i < commit->nsubxacts; i++)
 	{
-		int grouped = rp_commit_group_note_find(note, commit->subxacts[i]);
+		const RpGroupedTransaction *grouped = rp_commit_group_note_find(note, commit->subxacts[i]);
 
-		if (grouped < 0)
+		if (grouped == NULL)
 			elog(ERROR, "subtransaction %u belongs to no transaction of its commit group",
 				 commit->subxacts[i]);
-		entry.seq = note->first_seq + grouped;
-		entry.stamp = note->transactions[grouped].stamp;
+		entry = grouped_version(capture, grouped, slot);
 		rp_versions_put(commit->full_xid + (int32) (commit->subxacts[i] - commit->xid), &entry);
 	}
 }
 
-/* Account for a transaction of another node that apply has committed here. */
+/* Account for the transactions of other nodes that apply has committed here. */
 static void
 commit_remote(RpCapture *capture, int slot)
 {
 	const RpCommitRecord *commit = &capture->commit;
+	const RpCommitGroupNote *note = &capture->commit_group;
+	int ngrouped = is_commit_group(note, commit) ? note->n : 0;
 
 	floor_raise(capture, commit->origin_timestamp);
 	remote_versions_put(capture, slot);
 	rp_capture_vector_raise(capture, slot, commit->origin_lsn);
+	for (int i = 0; i < ngrouped; i++)
+	{
+		RpVersionEntry version = grouped_version(capture, &note->transactions[i], slot);
+
+		floor_raise(capture, version.stamp);
+		rp_capture_vector_raise(capture, version.slot, version.seq);
+	}
 	capture->remote_commits++;
 	capture->applied_commits++;
 }

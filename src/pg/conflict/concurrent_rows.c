@@ -17,10 +17,11 @@
  * it is first needed, and only for tables from which another node deletes. So a table that only
  * gets inserts costs nothing.
  *
- * The index covers a range of each log, and each range grows at its end. The index contains only
- * transactions that are committed here, so an abort does not affect it. The index is discarded if a
- * query needs another table, or transactions before the start of a range. It is also discarded if
- * the definition of one of its tables changes, because the hashes depend on the columns.
+ * The index covers a range of each log, and each range grows at its end. Each query counts only the
+ * transactions that are applied at its time, so an abort does not affect the index. The index is
+ * discarded if a query needs another table, or transactions before the start of a range. It is also
+ * discarded if the definition of one of its tables changes, because the hashes depend on the
+ * columns.
  *
  * Called by apply/keyless.c, in a transaction.
  */
@@ -236,6 +237,20 @@ change_compare(const void *a, const void *b)
 	return x->seq < y->seq ? -1 : x->seq > y->seq;
 }
 
+/* Return the last seq of another origin that txn's commit group has written before it, or 0. */
+static uint64
+grouped_last_seq(const RpApplyTransaction *txn, int slot)
+{
+	const RpCommitGroupNote *group = slot != txn->slot_version.slot ? txn->commit_group : NULL;
+
+	for (int i = group != NULL ? group->n : 0; i-- > 0;)
+	{
+		if (group->transactions[i].version.slot == slot)
+			return group->transactions[i].version.seq;
+	}
+	return 0;
+}
+
 /* Find the transactions that are applied here, and that query->txn has not seen. */
 static void
 bounds_find(const RpConcurrentQuery *query, Bounds *bounds)
@@ -248,7 +263,9 @@ bounds_find(const RpConcurrentQuery *query, Bounds *bounds)
 		const RpOriginProgress *progress = &txn->node->progress->origins[slot];
 
 		/* only this process writes the applied_seq of another member */
-		bounds->last_seq[slot] = slot == RP_SELF ? query->own_seq : progress->applied_seq;
+		bounds->last_seq[slot] = slot == RP_SELF
+									 ? query->own_seq
+									 : Max(progress->applied_seq, grouped_last_seq(txn, slot));
 		/* txn has seen all earlier transactions of its own origin, so that range is empty */
 		bounds->after_seq[slot] =
 			slot == txn->slot_version.slot

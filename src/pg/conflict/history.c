@@ -143,7 +143,8 @@ rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
 	history_insert(args);
 	rp_conflict_count(txn->node, record->open->map->relid, type);
 	txn->conflicts++;
-	if (++unpruned > rp_conflict_history_rows / PRUNE_FRACTION)
+	/* the apply worker must not meet rows of the history that a parallel worker has locked */
+	if (!txn->is_parallel && ++unpruned > rp_conflict_history_rows / PRUNE_FRACTION)
 		history_prune();
 }
 

@@ -91,11 +91,11 @@ struct RpKeyTable
 	uint32 builds_done;   /* builds_wanted as of the last build */
 };
 
-/* Sets with versions of the transactions of the current local commit, and the first of these. */
+/* Sets with versions of the transactions of the current local commit. */
 static RpVersionSet **pending_sets;
 static int npending = 0;
 static int max_pending = 0;
-static P2pDot pending_dot;
+static P2pVector pending_from; /* the first of these transactions, for each of their origins */
 
 /* Touched keys that wait to be examined, and those that the current transaction examines. */
 static dlist_head touched = DLIST_STATIC_INIT(touched);
@@ -279,7 +279,7 @@ rp_keysets_abort(void)
 	Assert(!IsTransactionOrTransactionBlock());
 	for (int i = 0; i < npending; i++)
 	{
-		rp_version_set_undo(pending_sets[i], &pending_dot);
+		rp_version_set_undo(pending_sets[i], &pending_from);
 		pending_sets[i]->pending = false;
 	}
 	npending = 0;
@@ -561,7 +561,7 @@ entry_of(Oid relid, RpKeyHash key)
 	entry->versions.table = table;
 	dlist_push_tail(&table->sets, &entry->in_table);
 	if (table->truncates.pending)
-		pending_note(&entry->versions, &pending_dot);
+		pending_note(&entry->versions, NULL);
 	for (uint32 i = 0; i < truncates->count; i++)
 	{
 		const P2pKeyVersion *v = &truncates->versions[i];
@@ -603,13 +603,14 @@ set_prune(RpVersionSet *in)
 		rp_version_set_prune(in);
 }
 
-/* Note that the set gets a version of the transaction that is being applied. */
+/* Note that the set gets a version of transaction dot, or of one that is noted already (NULL). */
 static void
 pending_note(RpVersionSet *in, const P2pDot *dot)
 {
 	if (npending == 0)
-		pending_dot = *dot;
-	Assert(pending_dot.seq <= dot->seq && p2p_origin_equal(&pending_dot.origin, &dot->origin));
+		p2p_vector_clear(&pending_from);
+	if (dot != NULL && p2p_vector_get(&pending_from, &dot->origin) == 0)
+		(void) p2p_vector_set(&pending_from, &dot->origin, dot->seq);
 	if (in->pending)
 		return;
 	if (npending == max_pending)

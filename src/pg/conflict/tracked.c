@@ -63,6 +63,7 @@
 #include "rows/row.h"
 #include "server/compat_tables.h"
 #include "versions/key_index.h"
+#include "versions/new_keys.h"
 #include "versions/own_log.h"
 #include "versions/row_version.h"
 
@@ -439,6 +440,9 @@ key_store_row(RpApplyTransaction *txn, RpTrackedKey *t, bool *inserted)
  * this key now. But a client may have inserted and deleted one before, unseen. Wait until the set
  * has all such deletes. Returns whether the set has got more than `added` versions: then judge the
  * key again. Its size does not show that, because a new version can replace others.
+ *
+ * For a key that is new here, the wait can be left to the end of the commit. Not so if the key has
+ * a tombstone, which could hide a lesser local delete from that check.
  */
 static bool
 set_has_grown(RpApplyTransaction *txn, RpTrackedKey *t, uint32 added, const P2pKeyVersion *newcomer)
@@ -446,7 +450,12 @@ set_has_grown(RpApplyTransaction *txn, RpTrackedKey *t, uint32 added, const P2pK
 	RpOpenRelation *open = t->open;
 	RpSlotVersion version;
 
-	rp_apply_deletes_catch_up(txn, open->map->relid);
+	if (txn->notes_new_keys && rp_apply_deletes_are_new(txn, open->map->relid) &&
+		!rp_keyindex_any(t->hash, &version) &&
+		!rp_keyindex_tombstone(open->map->relid, t->hash, &version))
+		rp_new_key_note(txn, open->map->relid, t->hash);
+	else
+		(void) rp_apply_deletes_catch_up(txn, open->map->relid);
 	rp_keysets_follow_own();
 	t->set = rp_keyset_of(open->map->relid, t->hash);
 	if (t->newcomer >= 0)

@@ -190,7 +190,7 @@ rp_version_set_drop_deletes(RpVersionSet *in, const P2pKeyVersion *last)
  * which determines again which of them are covered. This needs no memory, so it cannot fail.
  */
 void
-rp_version_set_undo(RpVersionSet *in, const P2pDot *dot)
+rp_version_set_undo(RpVersionSet *in, const P2pVector *from)
 {
 	P2pKeySet *set = &in->set;
 	uint32 count = set->count;
@@ -199,8 +199,9 @@ rp_version_set_undo(RpVersionSet *in, const P2pDot *dot)
 	for (uint32 i = 0; i < count; i++)
 	{
 		P2pKeyVersion v = set->versions[i];
+		uint64 first_seq = p2p_vector_get(from, &v.version.dot.origin);
 
-		if (v.version.dot.seq >= dot->seq && p2p_origin_equal(&v.version.dot.origin, &dot->origin))
+		if (first_seq != 0 && v.version.dot.seq >= first_seq)
 		{
 			version_release(&v);
 			continue;

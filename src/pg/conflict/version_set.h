@@ -67,10 +67,10 @@ void rp_version_set_prune(RpVersionSet *in);
  */
 void rp_version_set_drop_deletes(RpVersionSet *in, const P2pKeyVersion *last);
 /*
- * Remove the versions of the transaction dot, and of later ones of its origin, from the set. Then
+ * Remove the versions of each origin in `from`, beginning with its seq there, from the set. Then
  * compute again which of the remaining versions are covered (p2p_keyset.h). Raises no error.
  */
-void rp_version_set_undo(RpVersionSet *in, const P2pDot *dot);
+void rp_version_set_undo(RpVersionSet *in, const P2pVector *from);
 /* Remove from the set the versions that the vector stable includes. */
 void rp_version_set_drop_stable(RpVersionSet *in, const P2pVector *stable);
 /* Remove all versions from the set, and free their memory. */

@@ -35,6 +35,7 @@
 #include "utils/builtins.h"
 #include "utils/syscache.h"
 
+#include "membership/applied_vector.h"
 #include "membership/evict_cuts.h"
 #include "membership/join_undo.h"
 #include "membership/members.h"
@@ -327,6 +328,21 @@ members_read(LoadedNode *loaded)
 			origin_find(&loaded->members[slot], slot == RP_SELF);
 }
 
+/* Add the progress that commit groups of several origins have stored. Needs an open catalog. */
+static void
+progress_complete(LoadedNode *loaded)
+{
+	P2pVector *applied = palloc_object(P2pVector);
+
+	rp_applied_vector_read(applied);
+	for (int slot = RP_SELF + 1; slot < loaded->nmembers; slot++)
+	{
+		LoadedMember *member = &loaded->members[slot];
+
+		member->progress = Max(member->progress, p2p_vector_get(applied, &member->origin));
+	}
+}
+
 /* Read the members that were released last. Needs an open catalog. */
 static void
 released_read(LoadedNode *loaded)
@@ -483,6 +499,7 @@ rp_members_load(RpNode *node)
 		{
 			identity_check(node, loaded);
 			members_read(loaded);
+			progress_complete(loaded);
 			released_read(loaded);
 			cuts_read(loaded);
 			node_copy(node, loaded);

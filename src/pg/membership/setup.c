@@ -23,6 +23,7 @@
 #include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
+#include "membership/applied_vector.h"
 #include "membership/members.h"
 #include "membership/setup.h"
 #include "node/identity.h"
@@ -299,6 +300,7 @@ rp_setup_insert(const RpNewNode *node)
 	}
 	if (node->status != RP_NODE_CREATING || !is_rejoining)
 		rp_catalog_run("DELETE FROM replp2p.awaited_members", SPI_OK_DELETE, NULL, 0);
+	rp_applied_vector_clear();
 	for (size_t i = 0; i < lengthof(former); i++)
 		rp_catalog_run(psprintf("DELETE FROM replp2p.%s", former[i]), SPI_OK_DELETE, NULL, 0);
 	rp_catalog_run("DELETE FROM replp2p.conflict_history WHERE conflict_type <> 'replaced'",

@@ -39,6 +39,8 @@ typedef struct RpApplyTransaction
 	 * buffered inserts (apply/run.h)
 	 */
 	bool careful;
+	bool notes_new_keys; /* inserts need not wait for local deletes (versions/new_keys.h) */
+	bool met_delete;     /* that was wrong, so the attempt fails */
 	bool early; /* some parts have not arrived yet; apply may wait for those, but not for clients */
 	uint32 streak; /* number of consecutive inserts into the table streak_of */
 	const RpOpenRelation *streak_of;
@@ -55,7 +57,8 @@ typedef struct RpApplyTransaction
 	/* a parallel worker applies it, and knows no tombstones (apply/parallel.c) */
 	bool is_parallel;
 	RpKeyHash key_hash; /* then: the key of the last change; zero in a table without a key */
-	/* the change also stands for updates that were skipped (apply/commit_group.c) */
+	bool is_large;      /* then: it is not in a commit group, and resolves some conflicts */
+	/* the change also stands for skipped updates, or could miss some (apply/commit_group.c) */
 	bool supersedes;
 } RpApplyTransaction;
 
@@ -83,10 +86,10 @@ void rp_apply_origin_commit(void);
  */
 void rp_apply_origin_forget(void);
 /*
- * Raise an ERROR if txn shares its local commit with other transactions (a commit group), or was
- * begun before all its parts had arrived. txn is then retried alone, once it is complete. Call this
- * before waiting for a client. Also call it before changing state in memory that the abort of a
- * subtransaction would not restore.
+ * Raise an ERROR if txn shares its local commit with other transactions (a commit group), was begun
+ * before all its parts had arrived, or is in a parallel worker. txn is then retried alone, once it
+ * is complete. Call this before waiting for a client. Also call it before changing state in memory
+ * that the abort of a subtransaction would not restore.
  */
 void rp_apply_require_alone(const RpApplyTransaction *txn);
 

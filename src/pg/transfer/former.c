@@ -17,6 +17,7 @@
 #include "p2p_vector.h"
 
 #include "node/local_node.h"
+#include "membership/applied_vector.h"
 #include "node/names.h"
 #include "node/status/faults.h"
 #include "query/catalog.h"
@@ -39,6 +40,7 @@ static RpArg
 applied_encode(void)
 {
 	P2pVector *applied = palloc0_object(P2pVector);
+	P2pVector *stored = palloc_object(P2pVector);
 	P2pWriter w;
 	uint64 n;
 
@@ -46,6 +48,7 @@ applied_encode(void)
 	if (rp_catalog_run(rp_copy_missing_changes, SPI_OK_SELECT, NULL, 0) > 0 ||
 		rp_catalog_has_row("void_rows"))
 		return rp_arg_bytes("", 0);
+	rp_applied_vector_read(stored);
 	n = rp_catalog_run("SELECT node_id, epoch, applied_seq, has_origin FROM replp2p.members"
 					   " WHERE slot > 0 AND released_stamp IS NULL",
 					   SPI_OK_SELECT, NULL, 0);
@@ -65,7 +68,7 @@ applied_encode(void)
 				return rp_arg_bytes("", 0);
 			seq = Max(seq, replorigin_get_progress(id, false));
 		}
-		if (!p2p_vector_set(applied, &origin, seq))
+		if (!p2p_vector_set(applied, &origin, Max(seq, p2p_vector_get(stored, &origin))))
 			return rp_arg_bytes("", 0);
 	}
 	p2p_writer_init(&w, palloc(P2P_VECTOR_MAX_SIZE), P2P_VECTOR_MAX_SIZE);

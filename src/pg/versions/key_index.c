@@ -17,7 +17,9 @@
  * The deletes of a transaction enter the index after its commit. If the transaction fails and is
  * retried later, its deletes must not win over anything in the meantime. Later operations of the
  * same transaction do not need them, because they win anyway. The same is true of later
- * transactions in a commit group, which have the same origin.
+ * transactions of the same origin in a commit group. But one of another origin can be concurrent.
+ * So before a commit group changes its origin, its deletes enter a second, small index, which lasts
+ * until the end of the local transaction.
  *
  * A key is represented by a 128-bit hash, computed with the hash functions of its types. So values
  * that compare equal are the same key, even if their bytes differ. Each entry takes 40 bytes, even
@@ -79,6 +81,7 @@ typedef struct TruncateEntry
 #define MAPPED_FILE "keyindex.tmp"
 
 static keys_hash *keys = NULL;            /* the versions of keys; NULL until the first one */
+static keys_hash *revealed = NULL;        /* see rp_keyindex_reveal(); NULL while it is empty */
 static HTAB *truncates = NULL;            /* TruncateEntry by table; NULL until the first one */
 static uint64 swept_seqs[RP_MAX_MEMBERS]; /* by slot: the argument of the last sweep */
 static bool has_rows = false;             /* `keys` may have versions of copied rows */
@@ -173,20 +176,20 @@ rp_slot_version_compare(const RpSlotVersion *a, const RpSlotVersion *b)
 }
 
 /*
- * Store version for key in the key index, unless the index has a greater version for the key. If
+ * Store version for key in an index, unless the index has a greater version for the key. If
  * is_row is false, the entry is the tombstone of a delete. If is_row is true, it is the version of
  * a row that a join copied.
  */
 static void
-keyindex_put(RpKeyHash key, const RpSlotVersion *version, bool is_row)
+keyindex_put(keys_hash **index, RpKeyHash key, const RpSlotVersion *version, bool is_row)
 {
 	bool found;
 	KeyEntry *entry;
 
 	Assert(version->slot < RP_MAX_MEMBERS);
-	if (keys == NULL)
-		keys = keys_create(TopMemoryContext, 1024, NULL);
-	entry = keys_insert(keys, key, &found);
+	if (*index == NULL)
+		*index = keys_create(TopMemoryContext, 256, NULL);
+	entry = keys_insert(*index, key, &found);
 	if (found)
 	{
 		RpSlotVersion old = {entry->slot, entry->seq, entry->stamp};
@@ -239,6 +242,7 @@ static struct
 	RpKeyHash *keys;
 	size_t nkeys;
 	size_t max_keys;
+	size_t nrevealed; /* so many of the keys are in `revealed` */
 	Oid *tables;
 	size_t ntables;
 	size_t max_tables;
@@ -264,8 +268,7 @@ run_extend(const RpSlotVersion *version)
 {
 	DeleteRun *run = deletes.nruns == 0 ? NULL : &deletes.runs[deletes.nruns - 1];
 
-	Assert(run == NULL || (run->version.slot == version->slot && run->version.seq <= version->seq));
-	if (run == NULL || run->version.seq != version->seq)
+	if (run == NULL || run->version.slot != version->slot || run->version.seq != version->seq)
 	{
 		Assert(deletes.nruns < RP_COMMIT_GROUP_MAX);
 		run = &deletes.runs[deletes.nruns++];
@@ -293,6 +296,19 @@ rp_keyindex_truncate(Oid table, const RpSlotVersion *version)
 }
 
 void
+rp_keyindex_reveal(void)
+{
+	Assert(deletes.ntables == 0); /* a TRUNCATE is applied alone */
+	for (int i = 0; i < deletes.nruns && deletes.nrevealed < deletes.nkeys; i++)
+	{
+		const DeleteRun *run = &deletes.runs[i];
+
+		while (deletes.nrevealed < run->nkeys)
+			keyindex_put(&revealed, deletes.keys[deletes.nrevealed++], &run->version, false);
+	}
+}
+
+void
 rp_keyindex_commit(void)
 {
 	Assert(!IsTransactionOrTransactionBlock());
@@ -306,7 +322,7 @@ rp_keyindex_commit(void)
 			const DeleteRun *run = &deletes.runs[i];
 
 			for (; key < run->nkeys; key++)
-				keyindex_put(deletes.keys[key], &run->version, false);
+				keyindex_put(&keys, deletes.keys[key], &run->version, false);
 			for (; table < run->ntables; table++)
 				keyindex_put_truncate(deletes.tables[table], &run->version);
 		}
@@ -326,6 +342,10 @@ rp_keyindex_abort(void)
 	deletes.nruns = 0;
 	deletes.nkeys = 0;
 	deletes.ntables = 0;
+	deletes.nrevealed = 0;
+	if (revealed != NULL)
+		keys_destroy(revealed);
+	revealed = NULL;
 	if (deletes.max_keys <= DELETES_KEPT)
 		return;
 	pfree(deletes.keys);
@@ -333,16 +353,37 @@ rp_keyindex_abort(void)
 	deletes.max_keys = 0;
 }
 
+static RpSlotVersion
+entry_version(const KeyEntry *entry)
+{
+	return (RpSlotVersion) {entry->slot, entry->seq, entry->stamp};
+}
+
+static KeyEntry *
+entry_in(keys_hash *index, RpKeyHash key)
+{
+	return index == NULL || index->members == 0 ? NULL : keys_lookup(index, key);
+}
+
+/* Return the entry that the index would have if the revealed deletes had committed, or NULL. */
 static KeyEntry *
 entry_find(RpKeyHash key)
 {
-	return keys == NULL || keys->members == 0 ? NULL : keys_lookup(keys, key);
+	KeyEntry *committed = entry_in(keys, key);
+	KeyEntry *pending = entry_in(revealed, key);
+	RpSlotVersion versions[2];
+
+	if (committed == NULL || pending == NULL)
+		return committed != NULL ? committed : pending;
+	versions[0] = entry_version(committed);
+	versions[1] = entry_version(pending);
+	return rp_slot_version_compare(&versions[0], &versions[1]) > 0 ? committed : pending;
 }
 
-bool
-rp_keyindex_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version)
+/* Set *version to the greater of a key's tombstone and the last TRUNCATE. entry may be NULL. */
+static bool
+tombstone_find(Oid table, const KeyEntry *entry, RpSlotVersion *version)
 {
-	KeyEntry *entry = entry_find(key);
 	TruncateEntry *truncate = truncates == NULL || hash_get_num_entries(truncates) == 0
 								  ? NULL
 								  : hash_search(truncates, &table, HASH_FIND, NULL);
@@ -350,7 +391,7 @@ rp_keyindex_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version)
 
 	if (entry && !entry->is_row)
 	{
-		*version = (RpSlotVersion) {entry->slot, entry->seq, entry->stamp};
+		*version = entry_version(entry);
 		found = true;
 	}
 	if (truncate && (!found || rp_slot_version_compare(version, &truncate->version) < 0))
@@ -362,12 +403,24 @@ rp_keyindex_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version)
 }
 
 bool
+rp_keyindex_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version)
+{
+	return tombstone_find(table, entry_find(key), version);
+}
+
+bool
+rp_keyindex_committed_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version)
+{
+	return tombstone_find(table, entry_in(keys, key), version);
+}
+
+bool
 rp_keyindex_any(RpKeyHash key, RpSlotVersion *version)
 {
 	KeyEntry *entry = entry_find(key);
 
 	if (entry)
-		*version = (RpSlotVersion) {entry->slot, entry->seq, entry->stamp};
+		*version = entry_version(entry);
 	return entry != NULL;
 }
 
@@ -430,7 +483,7 @@ void
 rp_keyindex_visit(const RpPassItem *item, uint64 copied_seq)
 {
 	bool copied = item->version.seq <= copied_seq;
-	RpPassKeys keys;
+	RpPassKeys changed;
 
 	if (item->tag == P2P_TAG_TRUNCATE)
 	{
@@ -445,12 +498,12 @@ rp_keyindex_visit(const RpPassItem *item, uint64 copied_seq)
 	}
 	if (item->old_values == NULL && !copied)
 		return; /* an insert, or an update that keeps its key */
-	if (!rp_pass_keys(item, NULL, &keys))
+	if (!rp_pass_keys(item, NULL, &changed))
 		return;
-	if (item->tag == P2P_TAG_DELETE || keys.moved)
-		keyindex_put(keys.old_key, &item->version, false);
-	if (copied && keys.new)
-		keyindex_put(keys.new_key, &item->version, true);
+	if (item->tag == P2P_TAG_DELETE || changed.moved)
+		keyindex_put(&keys, changed.old_key, &item->version, false);
+	if (copied && changed.new)
+		keyindex_put(&keys, changed.new_key, &item->version, true);
 }
 
 /* Tables that were rewritten, each with its xid. Nearly always none. */

@@ -19,6 +19,11 @@ void rp_keyindex_delete(RpKeyHash key, const RpSlotVersion *version);
 /* Like rp_keyindex_delete(), but for a TRUNCATE of table. */
 void rp_keyindex_truncate(Oid table, const RpSlotVersion *version);
 /*
+ * Let lookups find the deletes that were noted so far, although they have not committed. Call this
+ * in a commit group, before a transaction of another origin.
+ */
+void rp_keyindex_reveal(void);
+/*
  * Put the deletes and truncates of the transaction that has just committed into the key index.
  * Raises no error. If memory runs out, the worker exits, and its next start builds the index from
  * the logs.
@@ -32,6 +37,8 @@ void rp_keyindex_abort(void);
  * tombstone and the last TRUNCATE of table. Return false if the key index has neither.
  */
 bool rp_keyindex_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version);
+/* The same, without the deletes of rp_keyindex_reveal(). */
+bool rp_keyindex_committed_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version);
 /*
  * Set *version to the key index's entry for key, whether that is a tombstone or the version of a
  * row. Return false if there is no entry. This is for former keys (rows/keys.h), which need no

@@ -116,23 +116,32 @@ rp_apply_deletes_set_known(XLogRecPtr lsn)
 	deletes_known_to = lsn;
 }
 
-/*
- * Make the key index complete for all local deletes from table that have committed so far. Return
- * false if it already was. Without recent local deletes this costs only a few reads of shared
- * memory.
- */
 bool
-rp_apply_deletes_catch_up(RpApplyTransaction *txn, Oid table)
+rp_apply_deletes_are_new(const RpApplyTransaction *txn, Oid table)
 {
-	RpNode *node = txn->node;
+	/* for a parallel worker, the apply worker looks for them before the commit */
+	return !txn->is_parallel && rp_deletes_since(txn->node, table, deletes_known_to);
+}
+
+bool
+rp_apply_deletes_catch_up_all(RpNode *node, const Oid *tables, int n)
+{
+	bool are_known = true;
+	bool are_pending = false;
 	XLogRecPtr captured;
 	uint64 seq;
 
 	Assert(IsTransactionState() && !following);
-	/* for a parallel worker, the apply worker does this before the commit */
-	if (txn->is_parallel || !rp_deletes_since(node, table, deletes_known_to))
+	for (int i = 0; i < n && !are_pending; i++)
+	{
+		if (!rp_deletes_since(node, tables[i], deletes_known_to))
+			continue;
+		are_known = false;
+		are_pending = rp_deletes_pending(node, tables[i]);
+	}
+	if (are_known)
 		return false;
-	if (rp_deletes_pending(node, table))
+	if (are_pending)
 		rp_barrier(node, 0);
 	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	captured = node->progress->capture.captured_lsn;
@@ -141,6 +150,12 @@ rp_apply_deletes_catch_up(RpApplyTransaction *txn, Oid table)
 	rp_own_log_follow(seq);
 	deletes_known_to = captured;
 	return true;
+}
+
+bool
+rp_apply_deletes_catch_up(RpApplyTransaction *txn, Oid table)
+{
+	return !txn->is_parallel && rp_apply_deletes_catch_up_all(txn->node, &table, 1);
 }
 
 /* Open a new pass from own_seq on, in memory that outlives the transaction. */

@@ -32,8 +32,14 @@ void rp_own_log_follow_captured(void);
 void rp_apply_deletes_set_known(XLogRecPtr lsn);
 /*
  * Make sure that the key index has all local deletes from table that have committed so far. This
- * may wait for capture. Return false if the index was already known to have them all.
+ * may wait for capture. Return false if the index was already known to have them all. Without
+ * recent local deletes this costs only a few reads of shared memory. For InvalidOid, only truncates
+ * are sure to be there afterwards.
  */
 bool rp_apply_deletes_catch_up(RpApplyTransaction *txn, Oid table);
+/* The same for n tables, with one wait for all of them. Only the apply worker calls this. */
+bool rp_apply_deletes_catch_up_all(RpNode *node, const Oid *tables, int n);
+/* Return whether rp_apply_deletes_catch_up() would have anything to do. Does not wait. */
+bool rp_apply_deletes_are_new(const RpApplyTransaction *txn, Oid table);
 
 #endif /* RP_OWNLOG_H */

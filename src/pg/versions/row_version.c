@@ -139,13 +139,10 @@ frozen_version_is_right(const RpApplyTransaction *txn, RpOpenRelation *open, Tup
 static RpSlotVersion
 own_version(const RpApplyTransaction *txn, TransactionId xmin)
 {
-	int grouped =
-		txn->commit_group == NULL ? -1 : rp_commit_group_note_find(txn->commit_group, xmin);
+	const RpGroupedTransaction *grouped =
+		txn->commit_group == NULL ? NULL : rp_commit_group_note_find(txn->commit_group, xmin);
 
-	if (grouped < 0)
-		return txn->slot_version;
-	return (RpSlotVersion) {txn->slot_version.slot, txn->commit_group->first_seq + grouped,
-							txn->commit_group->transactions[grouped].stamp};
+	return grouped != NULL ? grouped->version : txn->slot_version;
 }
 
 /*

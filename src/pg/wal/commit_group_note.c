@@ -2,21 +2,22 @@
  * commit_group_note.c
  *	  Writes and reads commit group notes, which list the origin transactions in one local commit.
  *
- * Apply may commit several transactions of one origin in one local transaction (apply/commit.c).
+ * Apply may commit several transactions of other nodes in one local transaction (apply/commit.c).
  * The version of a row is found by its xmin, so each origin transaction needs an xid of its own.
  * It therefore runs in a subtransaction. The commit record lists the xids of the subtransactions,
- * but has only one origin_lsn and one origin_timestamp. Capture must give each subtransaction its
- * own seq and stamp, also after a crash, and from the WAL alone. So apply writes a note right
- * before the commit record (wal_note.c). A logical message would not do, because code of users can
- * write one in the same transaction. The note contains
+ * but has only one origin, seq and stamp. Capture must give each subtransaction its own version,
+ * also after a crash, and from the WAL alone. So apply writes a note right before the commit record
+ * (wal_note.c). A logical message would not do, because code of users can write one in the same
+ * transaction. The note has one of two forms:
  *
- *	  8 bytes	 seq of the first transaction; the others follow it without a gap
- *	  n times	 4 bytes xid of the subtransaction, 8 bytes stamp
+ *	  COMMIT_GROUP	Consecutive transactions of the commit's origin. 0.1.0 knows only this form.
+ *					8 bytes seq of the first one; n times 4 bytes xid, 8 bytes stamp
+ *	  MIXED_GROUP	Any transactions. One that has two subtransactions appears twice.
+ *					n times 4 bytes xid, 8 bytes stamp, 8 bytes seq, 2 bytes replication origin
  *
- * The grouped transactions are in the order of their xids, because each
- * xid is assigned when its transaction begins. A function that an index calls may open another
- * subtransaction inside a grouped transaction. Its xid is between the xid of that transaction and
- * that of the next one.
+ * The entries are in the order of their xids. A function that an index calls may open another
+ * subtransaction inside a grouped transaction. Its xid is between the xid of that entry and that of
+ * the next one.
  *
  * Capture always reads the note before the commit record, also after a restart: it starts at
  * the slot's restart_lsn, which is not after the first record of any transaction that commits
@@ -31,54 +32,91 @@
 #include "wal/commit_group_note.h"
 #include "wal/wal_note.h"
 
-#define HEAD_SIZE sizeof(uint64)
-#define ENTRY_SIZE (sizeof(uint32) + sizeof(int64))
+#define SHORT_ENTRY (sizeof(TransactionId) + sizeof(P2pStamp))
+#define MIXED_ENTRY (SHORT_ENTRY + sizeof(uint64) + sizeof(RepOriginId))
 
-/* Write a commit group note into the WAL. */
+#define PUT(at, field) (memcpy((at), &(field), sizeof(field)), (at) += sizeof(field))
+#define GET(at, field) (memcpy(&(field), (at), sizeof(field)), (at) += sizeof(field))
+
+/* Return whether the short form cannot describe a note. */
+static bool
+is_mixed(const RpCommitGroupNote *note)
+{
+	const RpSlotVersion *first = &note->transactions[0].version;
+
+	for (int i = 1; i < note->n; i++)
+	{
+		const RpSlotVersion *version = &note->transactions[i].version;
+
+		if (version->slot != first->slot || version->seq != first->seq + i)
+			return true;
+	}
+	return false;
+}
+
 void
 rp_commit_group_note_write(const RpCommitGroupNote *note)
 {
-	char bytes[HEAD_SIZE + RP_COMMIT_GROUP_MAX * ENTRY_SIZE];
-	char *at = bytes + HEAD_SIZE;
+	char bytes[RP_COMMIT_GROUP_MAX * MIXED_ENTRY];
+	char *at = bytes;
+	bool mixed = is_mixed(note);
 
 	Assert(note->n > 0 && note->n <= RP_COMMIT_GROUP_MAX);
-	memcpy(bytes, &note->first_seq, sizeof(uint64));
-	for (int i = 0; i < note->n; i++, at += ENTRY_SIZE)
+	if (!mixed)
+		PUT(at, note->transactions[0].version.seq);
+	for (int i = 0; i < note->n; i++)
 	{
-		Assert(i == 0 ||
-			   TransactionIdFollows(note->transactions[i].xid, note->transactions[i - 1].xid));
-		memcpy(at, &note->transactions[i].xid, sizeof(uint32));
-		memcpy(at + sizeof(uint32), &note->transactions[i].stamp, sizeof(int64));
+		const RpGroupedTransaction *grouped = &note->transactions[i];
+
+		Assert(i == 0 || TransactionIdFollows(grouped->xid, grouped[-1].xid));
+		PUT(at, grouped->xid);
+		PUT(at, grouped->version.stamp);
+		if (!mixed)
+			continue;
+		PUT(at, grouped->version.seq);
+		PUT(at, grouped->origin);
 	}
-	rp_wal_note_commit_group(bytes, at - bytes);
+	rp_wal_note_commit_group(mixed ? RP_WAL_NOTE_MIXED_GROUP : RP_WAL_NOTE_COMMIT_GROUP, bytes,
+							 at - bytes);
 }
 
-/* Parse the current record; false: it is not a commit group note of this database. */
 bool
 rp_commit_group_note_read(XLogReaderState *reader, RpCommitGroupNote *note)
 {
 	RpWalNote found;
-	const char *bytes;
+	const char *at;
+	uint64 first_seq = 0;
+	size_t n;
+	bool mixed;
 
-	if (!rp_wal_note_parse(reader, &found) || found.kind != RP_WAL_NOTE_COMMIT_GROUP)
+	if (!rp_wal_note_parse(reader, &found) ||
+		(found.kind != RP_WAL_NOTE_COMMIT_GROUP && found.kind != RP_WAL_NOTE_MIXED_GROUP))
 		return false;
-	if (found.length <= HEAD_SIZE || found.length > HEAD_SIZE + RP_COMMIT_GROUP_MAX * ENTRY_SIZE)
+	mixed = found.kind == RP_WAL_NOTE_MIXED_GROUP;
+	n = mixed ? found.length / MIXED_ENTRY : (found.length - sizeof(first_seq)) / SHORT_ENTRY;
+	if (n == 0 || n > RP_COMMIT_GROUP_MAX)
 		elog(ERROR, "commit group note has an invalid length of %u bytes", found.length);
-	bytes = found.bytes;
+	at = found.bytes;
 	note->xid = XLogRecGetXid(reader);
-	note->n = (int) ((found.length - HEAD_SIZE) / ENTRY_SIZE);
-	memcpy(&note->first_seq, bytes, sizeof(uint64));
-	bytes += HEAD_SIZE;
-	for (int i = 0; i < note->n; i++, bytes += ENTRY_SIZE)
+	note->n = (int) n;
+	if (!mixed)
+		GET(at, first_seq);
+	for (int i = 0; i < note->n; i++)
 	{
-		memcpy(&note->transactions[i].xid, bytes, sizeof(uint32));
-		memcpy(&note->transactions[i].stamp, bytes + sizeof(uint32), sizeof(int64));
+		RpGroupedTransaction *grouped = &note->transactions[i];
+
+		*grouped = (RpGroupedTransaction) {.version.seq = first_seq + i};
+		GET(at, grouped->xid);
+		GET(at, grouped->version.stamp);
+		if (!mixed)
+			continue;
+		GET(at, grouped->version.seq);
+		GET(at, grouped->origin);
 	}
 	return true;
 }
 
-/* Return the index of the transaction to which an xid belongs, or -1. */
-int
+const RpGroupedTransaction *
 rp_commit_group_note_find(const RpCommitGroupNote *note, TransactionId xid)
 {
 	int low = 0;
@@ -94,5 +132,5 @@ rp_commit_group_note_find(const RpCommitGroupNote *note, TransactionId xid)
 		else
 			low = middle + 1;
 	}
-	return low - 1;
+	return low > 0 ? &note->transactions[low - 1] : NULL;
 }

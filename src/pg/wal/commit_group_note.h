@@ -9,32 +9,32 @@
 
 #include "access/xlogreader.h"
 
-#include "p2p_types.h"
+#include "node/slot_version.h"
+#include "server/compat_origins.h"
 
 /*
- * Maximum number of remote transactions that apply combines in one local commit. Each needs a
- * subtransaction. With more than PGPROC_MAX_CACHED_SUBXIDS subtransactions, the snapshots of other
- * sessions would overflow.
+ * Maximum number of subtransactions in one local commit of apply. Each remote transaction needs
+ * one. With more than PGPROC_MAX_CACHED_SUBXIDS, the snapshots of other sessions would overflow.
  */
 #define RP_COMMIT_GROUP_MAX 60
 
-/* One of several remote transactions that apply combines in one local commit. */
+/* A subtransaction of a commit group, and the remote transaction whose changes it writes. */
 typedef struct RpGroupedTransaction
 {
-	TransactionId xid; /* the local subtransaction in which it is applied */
-	P2pStamp stamp;
+	TransactionId xid;
+	/* the replication origin; after reading a note, InvalidRepOriginId means that of the commit */
+	RepOriginId origin;
+	RpSlotVersion version; /* a note does not store the slot */
 } RpGroupedTransaction;
 
 /*
- * A list of the remote transactions in one local commit. Apply writes it to the WAL, so that
- * capture can give each subtransaction its seq and stamp. All of them have the same origin, and
- * transactions[i] has the seq first_seq + i.
+ * The subtransactions of one local commit, in the order of their xids. Apply writes this list to
+ * the WAL, so that capture can give each of them its version.
  */
 typedef struct RpCommitGroupNote
 {
 	TransactionId xid; /* the local top-level transaction */
-	uint64 first_seq;
-	int n; /* number of transactions; 0: there is no note */
+	int n;             /* 0: there is no note */
 	RpGroupedTransaction transactions[RP_COMMIT_GROUP_MAX];
 } RpCommitGroupNote;
 
@@ -48,9 +48,10 @@ void rp_commit_group_note_write(const RpCommitGroupNote *note);
  */
 bool rp_commit_group_note_read(XLogReaderState *reader, RpCommitGroupNote *note);
 /*
- * Return the index of the entry in note->members to which xid belongs. xid can be the entry's own
- * subtransaction, or one nested in it. Returns -1 if xid precedes the first entry.
+ * Return the entry of a note to which xid belongs. xid can be the entry's own subtransaction, or
+ * one nested in it. Returns NULL if xid precedes the first entry.
  */
-int rp_commit_group_note_find(const RpCommitGroupNote *note, TransactionId xid);
+const RpGroupedTransaction *rp_commit_group_note_find(const RpCommitGroupNote *note,
+													  TransactionId xid);
 
 #endif /* RP_COMMIT_GROUP_NOTE_H */

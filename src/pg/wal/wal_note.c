@@ -110,9 +110,9 @@ rp_wal_note_reference(const RpReferenceNote *reference)
 }
 
 void
-rp_wal_note_commit_group(const void *bytes, uint32 length)
+rp_wal_note_commit_group(RpWalNoteKind kind, const void *bytes, uint32 length)
 {
-	note_insert(RP_WAL_NOTE_COMMIT_GROUP, NULL, 0, bytes, length);
+	note_insert(kind, NULL, 0, bytes, length);
 }
 
 /* Most of a wide row's batch is the description of its table, which LZ4 shrinks to a third. */
@@ -195,6 +195,7 @@ rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note)
 		case RP_WAL_NOTE_BATCH:
 		case RP_WAL_NOTE_PACKED_BATCH:
 		case RP_WAL_NOTE_COMMIT_GROUP:
+		case RP_WAL_NOTE_MIXED_GROUP:
 			note->bytes = data;
 			note->length = length;
 			return true;

@@ -30,6 +30,8 @@ typedef enum RpWalNoteKind
 	RP_WAL_NOTE_REFERENCE = 6,
 	/* Like BATCH, as an LZ4 block. */
 	RP_WAL_NOTE_PACKED_BATCH = 7,
+	/* Like COMMIT_GROUP, for transactions of several origins, or in another order. */
+	RP_WAL_NOTE_MIXED_GROUP = 8,
 } RpWalNoteKind;
 
 /* Identifies a TOAST value. It is stored in the WAL. */
@@ -99,7 +101,7 @@ P2pBlock rp_wal_note_batch_of(const RpWalNote *note);
 bool rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note);
 
 /* Insert a note with the bytes that commit_group_note.c has made. The WAL is not flushed. */
-void rp_wal_note_commit_group(const void *bytes, uint32 length);
+void rp_wal_note_commit_group(RpWalNoteKind kind, const void *bytes, uint32 length);
 /* Note that the current transaction needs a majority. Call before its commit, at the top level. */
 void rp_wal_note_tenure(uint64 tenure);
 /* Insert a note with a value, which may be compressed. The transaction gets an xid. */

@@ -26,8 +26,10 @@ my %LED = (writers => [1], leader => 1, refuses => [ prepared => qr/cannot prepa
 my @WAYS = (
 	early => { take => \&early, undo => \&ballast_drop, detour => \&early_detour, writers => [ 1, 2 ], fires => 1, no_rules => 1 },
 	large => { take => \&large, undo => \&ballast_drop, writers => [ 1, 2 ], fires => 1 },
+	large_parallel => { take => \&large_parallel, undo => \&ballast_drop, detour => \&large_parallel_detour, writers => [ 1, 2 ], fires => 1 },
 	live => { take => \&live, writers => [ 1, 2 ], fires => 1 },
 	parallel => { take => \&parallel, detour => \&parallel_detour, writers => [ 1, 2 ], fires => 1 },
+	two_origins => { take => \&two_origins, detour => \&not_placed_there, writers => [2] },
 	late_rows => { take => \&late_rows, undo => \&late_rows_undo, writers => [ 1, 2 ], fires => 1 },
 	relay => { take => \&relay, undo => \&relay_undo, writers => [ 1, 2 ], fires => 1, compares => [qw(a b c)] },
 	follower => { take => \&follower, %LED, fires => 1 },
@@ -158,6 +160,34 @@ sub backlog_apply
 	$g->sql('b', q{SELECT replp2p.pause_apply('a')});
 }
 
+# Node c has the changes of both writers in one commit, for two tables at a time. Half of them go through a backlog.
+sub two_origins
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my @tables = tables_of(@cells);
+	my $vector = 'SELECT vector FROM replp2p.applied_vector';
+	my ($rounds, $shared, $half) = (0, 0, int(@tables / 4));
+
+	$x->receiver_set('c');
+	while (my %chosen = map { $_->name => 1 } splice @tables, 0, 2)
+	{
+		my $before = $g->sql('c', $vector);
+
+		$g->set('c', 'replp2p.eager_workers', 'on') if $rounds++ == $half;
+		pause($g, 'c');
+		$x->write([ grep { $chosen{ $_->[0]->name } } @cells ]);
+		stored($g, 'c', $_) foreach 'a', 'b';
+		resume($g, 'c');
+		$x->applied_await('c', $_) foreach 'a', 'b';
+		$shared += $g->sql('c', $vector) ne $before;
+	}
+	$g->set('c', 'replp2p.eager_workers', undef);
+	# a TRUNCATE, and a conflict in a second unique key, have a commit of their own
+	die "no commit has had both origins\n" if $shared == 0 && $rounds > 5 && !Replp2p::Crossing::Changes::empties($cells[0][1]);
+	return "c has applied both origins in one commit in $shared of $rounds rounds";
+}
+
 # 9 MB that cannot be compressed. A part has 4 MB, and a reply no further part after 2 MB.
 my $BALLAST = q{INSERT INTO ballast SELECT (SELECT string_agg(sha512((i * 16 + j)::text::bytea), '') FROM generate_series(1, 16) j)
 	FROM generate_series(1, 9000) i};
@@ -179,6 +209,37 @@ sub large
 	my $parts = $g->sql('a', $batches) - $before;
 	die "the transaction has only one part\n" if $parts < 2;
 	return "the transaction has $parts parts";
+}
+
+sub large_parallel_detour
+{
+	return $_[0]->has_rule ? 'the apply worker has a large transaction with a handler or a merge' : parallel_detour(@_);
+}
+
+# A parallel worker of b gets a large transaction for each change. It gives up at many conflicts of a second writer.
+sub large_parallel
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my ($direct, $others) = cells_divide($x, \&large_parallel_detour, @cells);
+	my @changes = uniq map { $_->[1] } @$direct;
+	my $before = counter($g, 'parallel_commits');
+	my $displaced = $g->sql('b', 'SELECT count(*) FROM replp2p.displaced_rows');
+
+	$g->set('a', 'replp2p.batch_max_size', '64kB');
+	foreach my $change (@changes)
+	{
+		$x->write([ grep { $_->[1] eq $change } @$direct ], together => $BALLAST =~ s/9000/400/r);
+	}
+	$g->captured('a');
+	$g->set('a', 'replp2p.batch_max_size', undef);
+	$x->write($others);
+	$g->sql('b', 'SELECT replp2p.resume_apply()');
+	$x->applied_await('b', 'a');
+	my $parallel = counter($g, 'parallel_commits') - $before;
+	die "workers have committed only $parallel of @{[ scalar @changes ]} large transactions\n"
+	  if $x->writers == 1 && !$displaced && $parallel < @changes / 2;
+	return "workers have made $parallel commits for @{[ scalar @changes ]} large transactions";
 }
 
 sub early_detour
@@ -204,13 +265,14 @@ sub early
 	$g->set($_, 'replp2p.connect_timeout', '10min') foreach $g->names;    # no node gives up a stopped process
 	$g->set('c', 'replp2p.unreachable_peers', 'a');
 	$g->set('b', 'log_min_messages', 'debug1');
+	$g->set('b', 'replp2p.apply_workers', 0);    # the way "large_parallel" has them
 	$g->sql('b', q{SELECT replp2p.pause_apply('a')});
 	while (my %chosen = map { $_->name => 1 } splice @tables, 0, $TABLES_IN_A_REPLY)
 	{
 		early_transaction($x, grep { $chosen{ $_->[0]->name } } @$direct);
 		$transactions++;
 	}
-	$g->set('b', 'log_min_messages', undef);
+	$g->set('b', $_, undef) foreach 'log_min_messages', 'replp2p.apply_workers';
 	$g->set('c', 'replp2p.unreachable_peers', undef);
 	$g->set($_, 'replp2p.connect_timeout', undef) foreach $g->names;
 	$x->write($others, together => $BALLAST);

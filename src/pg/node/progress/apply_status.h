@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "storage/itemptr.h"
+
 #include "node/shmem.h"
 
 /* What the apply worker is doing with the transactions of one origin. */
@@ -86,6 +88,8 @@ typedef struct RpApplyStatus
 	LWLock lock; /* protects `origins` */
 	RpOriginStatus origins[RP_MAX_MEMBERS];
 	RpOverdue overdue;
+	/* see membership/applied_vector.c; only the process that commits next uses it */
+	ItemPointerData vector_place;
 	volatile TimestampTz notifications_dropped; /* when apply last reported that; or 0 */
 } RpApplyStatus;
 

@@ -36,6 +36,7 @@
 
 #include "node/shmem.h"
 #include "node/subjects/conflict_counts.h"
+#include "node/workers/worker.h"
 #include "server/callbacks.h"
 #include "support/directory.h"
 #include "support/row_builder.h"
@@ -75,6 +76,8 @@ rp_conflict_counts_open(RpNode *node)
 		return;
 	counting_node = node;
 	RegisterXactCallback(counts_xact_event, NULL);
+	if (!rp_worker_is(RP_WORKER_APPLY))
+		return; /* a parallel worker, which ends before the apply worker */
 	counts_load(node);
 	rp_on_exit(counts_save, PointerGetDatum(node));
 }

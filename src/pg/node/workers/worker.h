@@ -98,6 +98,7 @@ PGDLLEXPORT void rp_sync_main(Datum unused);
 /* Main functions of the parallel workers. The apply worker starts them. */
 PGDLLEXPORT void rp_parallel_main(Datum dboid);
 PGDLLEXPORT void rp_reader_main(Datum dboid);
+PGDLLEXPORT void rp_large_main(Datum dboid);
 /* Main function of a copier process. The join worker starts it. */
 PGDLLEXPORT void rp_copier_main(Datum dboid);
 /*
