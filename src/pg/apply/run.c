@@ -112,7 +112,8 @@ row_fits_run(RpApplyTransaction *txn, RpOpenRelation *open)
 		   (txn->is_parallel ? open->only_stores : open->plain && open->key_alone) &&
 		   open->map->insert_lookups == 0 && !rp_displaced_may_be_in_table(relid) &&
 		   rp_handlers_of(relid) == NULL &&
-		   !rp_keyindex_tombstone(relid, rp_key_hash(open->map, open->incoming), &tombstone);
+		   (txn->is_parallel || /* the apply worker looks for its tombstones */
+			!rp_keyindex_tombstone(relid, rp_key_hash(open->map, open->incoming), &tombstone));
 }
 
 bool
