@@ -23,7 +23,7 @@ CREATE FUNCTION peek(int) RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETU
 CREATE TABLE peeking (id int PRIMARY KEY, v text GENERATED ALWAYS AS (peek(id)) STORED);
 CREATE TABLE counted (id int PRIMARY KEY, n int NOT NULL, v text); INSERT INTO counted SELECT generate_series(1, 5), 0;
 CREATE TABLE clocked (id int PRIMARY KEY, v text); INSERT INTO clocked VALUES (1);
-CREATE TABLE orders (id int PRIMARY KEY);
+CREATE TABLE orders (id int PRIMARY KEY); CREATE TABLE receipts (id int PRIMARY KEY);
 CREATE FUNCTION hold(int) RETURNS int IMMUTABLE LANGUAGE plpgsql
 	AS 'BEGIN WHILE NOT pg_try_advisory_xact_lock_shared(1) LOOP PERFORM pg_sleep(0.01); END LOOP; RETURN $1; END';
 CREATE TABLE held (id int PRIMARY KEY); CREATE INDEX ON held (hold(id));
@@ -110,11 +110,11 @@ is(drain($g, 'b', 'a'), 0, 'but gives up if an immutable function reads a table'
 my $holder = $g->node('b')->background_psql('postgres');
 my $ordered = join '', map { "BEGIN; UPDATE t SET v = v || '.' WHERE id = 20 + $_ % 3; INSERT INTO orders VALUES ($_); COMMIT;" } 1 .. 100;
 $g->sql('a', "INSERT INTO held VALUES (1); @{[ filler(57) ]} UPDATE t SET v = '' WHERE id BETWEEN 20 AND 22; DELETE FROM t WHERE id = 23;"
-	  . "INSERT INTO t VALUES (23, 'again'); $ordered");
+	  . "BEGIN; INSERT INTO t VALUES (23, 'again'); INSERT INTO receipts VALUES (1); COMMIT; $ordered");
 stored($g, 'b', 'a');
 $holder->query_safe('SELECT pg_advisory_lock(1)');
 $g->sql('b', "SELECT replp2p.resume_apply('a')");
-ok($g->eventually('b', "SELECT pg_relation_size('orders') > 0 AND NOT EXISTS (TABLE held)"), 'a shared row holds up no other rows');
+ok($g->eventually('b', "SELECT pg_relation_size('receipts') > 0 AND NOT EXISTS (TABLE held)"), 'a shared row holds up no other rows');
 $holder->quit;
 applied($g, 'b', 'a');
 pause($g, 'b');
