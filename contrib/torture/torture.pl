@@ -24,10 +24,10 @@ use Torture::Leader::Group;
 use Torture::Nemesis;
 
 my @WORKLOADS = qw(Inserts Bank Storm Edits Appends Moves Placed Prices Deploys Rewrites);
-my @NEMESES = qw(Kill Pause Crash Power Partition Clock Disk Damage Locks Restore Clone Address Loss Holder
+my @NEMESES = qw(Kill Pause Crash Power Partition Thin Clock Disk Damage Locks Restore Clone Address Loss Holder
 	Evict Force Calm);
 my @LEADER_WORKLOADS = qw(Transfers Lists Claims Migrations);
-my @LEADER_NEMESES = qw(Kill Pause Freeze Crash Power Partition Clock Disk Damage Handover Lag Void Mode Members Amnesia
+my @LEADER_NEMESES = qw(Kill Pause Freeze Crash Power Partition Thin Clock Disk Damage Handover Lag Void Mode Members Amnesia
 	SecondLoss LeaderLocks LeaderClone LeaderAddress);
 
 # Seconds that things may take before it is called a finding that they have not happened.
