@@ -18,6 +18,7 @@ use Bench::Beside;
 use Bench::Bytes;
 use Bench::Cluster;
 use Bench::Differences;
+use Bench::Distant;
 use Bench::Flow;
 use Bench::HotRows;
 use Bench::KeepUp;
@@ -32,6 +33,7 @@ use Bench::Report;
 use Bench::Schema;
 use Bench::System;
 use Torture::Links;
+use Torture::Wan;
 
 # [name, whether only with the first number of receivers, function]
 my @MEASURES = (
@@ -44,8 +46,9 @@ my @MEASURES = (
 	[ memory => 0, \&Bench::Measures::memory ]);
 my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, @Bench::Bytes::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
 	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'further_node', 'placement', 'schema', 'schema_far', 'flow',
-	'large', 'real_schema', 'objects', 'hot_rows', 'beside_deletes', 'beside_bulk');
+	'large', 'real_schema', 'objects', 'hot_rows', 'beside_deletes', 'beside_bulk', 'distant');
 
+my @arguments = @ARGV;
 my %option = (
 	systems => 'native,pglogical,replp2p', peers => '1,2,4,8', measures => join(',', @ALL));
 GetOptions(\%option, 'work=s', 'bin=s', 'old-bin=s', 'systems=s', 'peers=s', 'measures=s', 'rounds=i',
@@ -74,6 +77,12 @@ if ($option{packages})
 	print "$_\n" foreach map { $_->packages($option{packages}) } @systems;
 	print "sysbench\n" if $wanted{hot_rows} && !$option{profile};
 	exit 0;
+}
+
+if ($wanted{distant} && !$option{profile} && (my $why = Torture::Wan::enter($option{work}, @arguments)))
+{
+	print STDERR "the measure distant is left out: $why\n";
+	delete $wanted{distant};
 }
 
 $| = 1;
@@ -354,6 +363,13 @@ sub group_slow_lines
 	return $group;
 }
 
+# So many receivers follow an origin on the emulated network. create: as for group_follow.
+sub group_distant
+{
+	my ($system, $count, $create, %more) = @_;
+	return group_follow(group_make($system, $count, is_distant => 1, %more), $create // 'SELECT');
+}
+
 sub group_remove
 {
 	my ($system) = @_;
@@ -414,6 +430,19 @@ sub failed
 	}
 }
 
+sub distant_turns
+{
+	my ($system, $round) = @_;
+	my $turn = sub { my ($count, $make, $measure) = @_; turn($system, $count, $round, $make, [ distant => $measure ]) };
+
+	$turn->(1, sub { group_distant(@_, 'CREATE TABLE noise (id int PRIMARY KEY, v bytea)') }, \&Bench::Distant::backlog) if $system->ways;
+	$turn->(2, \&group_distant, \&Bench::Distant::commits) if $system->can('quorum_set');
+	return if !$system->can('finds_differences');
+	$turn->(2, sub { group_distant(@_, $Bench::Distant::SMALL_TABLES) }, \&Bench::Distant::verify);
+	$turn->(2, sub { group_make(@_, is_distant => 1) }, \&Bench::Distant::join_tables);
+	$turn->($Bench::Distant::NODES_FOR_ROLES - 1, sub { group_distant(@_, undef, buffers_mb => 16) }, \&Bench::Distant::roles);
+}
+
 sub round_run
 {
 	my ($round) = @_;
@@ -463,6 +492,7 @@ sub round_run
 	{
 		turn($system, 1, $round, \&group_far, [ far => \&Bench::Measures::far ]);
 	}
+	distant_turns($_, $round) foreach $wanted{distant} ? @order : ();
 	foreach my $system (grep { $_->can('synchronous') } @order)
 	{
 		turn($system, 1, $round, \&group_one_way, [ synchronous => \&Bench::Measures::synchronous ]) if $wanted{synchronous};

@@ -14,6 +14,7 @@ use Time::HiRes qw(clock_gettime sleep CLOCK_MONOTONIC);
 
 use PgSession;
 use Program;
+use Torture::Wan;
 
 our %running;
 our $LIMIT = 300;     # seconds that anything may take
@@ -35,7 +36,7 @@ sub now { return clock_gettime(CLOCK_MONOTONIC) }
 
 # Options: name, work, bin, folder (of the data, in work), preload, buffers_mb, conf; from: a
 # data directory of a stopped cluster to copy instead of making a new one; environment: a hash of
-# further variables for the server.
+# further variables for the server; is_distant: peers reach it by the emulated network.
 sub make
 {
 	my ($class, %option) = @_;
@@ -100,7 +101,12 @@ wal_retrieve_retry_interval = 100ms
 log_min_messages = warning
 log_line_prefix = '%m [%p] %b '
 CONF
+	print $file $Torture::Wan::CONF if $self->{is_distant};
 	close $file or die "postgresql.conf: $!\n";
+	return if !$self->{is_distant};
+	open $file, '>>', "$self->{data}/pg_hba.conf" or die "pg_hba.conf: $!\n";
+	print $file $Torture::Wan::HBA;
+	close $file or die "pg_hba.conf: $!\n";
 }
 
 # Run a program to its end; its output goes to the log.
@@ -201,7 +207,8 @@ sub dsn
 {
 	my ($self, $user) = @_;
 	my $port = $self->{wire_port} // $self->{port};
-	return "host=127.0.0.1 port=$port dbname=$DATABASE user=" . ($user // $PEER);
+	my $host = $self->{is_distant} ? Torture::Wan::address(1) : '127.0.0.1';
+	return "host=$host port=$port dbname=$DATABASE user=" . ($user // $PEER);
 }
 
 sub target

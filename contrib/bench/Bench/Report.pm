@@ -107,6 +107,8 @@ our @SECTIONS = (
 		'catch-up, two paced writers' ],
 	[ 'Hot rows', map { ($_, "$_, receiver cpu") } 'hot rows, sysbench', 'hot rows, TPC-C' ],
 	[ 'Inserts beside a local client', map { ($_, "$_, receiver cpu") } 'beside updates', 'beside deletes', 'beside a trigger' ],
+	[ 'Nodes that are 150 ms apart', map { "distant, $_" } 'verify() of 500 tables', 'join with 500 tables', 'CREATE ROLE, 16 nodes',
+		'a new password, 16 nodes', 'commit of 32 clients', 'backlog' ],
 	[ 'A large transaction', 'bulk of two writers, live', 'bulk of two writers, stored' ],
 	[ 'Real schemas', (map { ($_, "$_, receiver cpu", "$_, live with pauses") } 'simple tables', 'mixed tables'),
 		'mixed tables, by simple ones' ],
