@@ -223,8 +223,9 @@ rp_commit_start(RpCommit *commit, const P2pBegin *first)
 	PushActiveSnapshot(GetTransactionSnapshot());
 }
 
-bool
-rp_commit_may_group(const RpApplyOrigin *origin, uint64 seq)
+/* Return whether no recent failure keeps transaction seq of an origin out of commit groups. */
+static bool
+may_group(const RpApplyOrigin *origin, uint64 seq)
 {
 	return origin->retry.delay_ms == 0 && (seq < origin->alone_from || seq > origin->alone_until) &&
 		   !rp_failure_any(origin->slot);
@@ -240,7 +241,7 @@ rp_commit_may_mix(const RpApplyOrigin *origin)
 		   !origin->is_with_worker && member->status == RP_MEMBER_ADMITTED &&
 		   member->roident != InvalidRepOriginId &&
 		   rp_apply_last_seq(origin) >= Max(origin->careful_until, origin->met_delete_until) &&
-		   rp_commit_may_group(origin, rp_apply_last_seq(origin) + 1);
+		   may_group(origin, rp_apply_last_seq(origin) + 1);
 }
 
 /*
@@ -250,7 +251,7 @@ rp_commit_may_mix(const RpApplyOrigin *origin)
 static bool
 commit_group_is_possible(const RpApplyOrigin *origin)
 {
-	return rp_commit_may_group(origin, origin->applied_seq + 1) &&
+	return may_group(origin, origin->applied_seq + 1) &&
 		   rp_stream_has(origin->stream, origin->applied_seq, 2) &&
 		   !rp_stream_is_large(origin->stream);
 }

@@ -94,8 +94,6 @@ void rp_commit_error_context(void *arg);
 /* Like rp_commit_undo(), but leave the streams alone. */
 void rp_commit_abort(void);
 
-/* Return whether no recent failure keeps transaction seq of an origin out of commit groups. */
-bool rp_commit_may_group(const RpApplyOrigin *origin, uint64 seq);
 /* Return whether the next transaction of an origin may share a commit with other origins. */
 bool rp_commit_may_mix(const RpApplyOrigin *origin);
 

@@ -65,7 +65,9 @@ workers_end(int code, Datum arg)
 {
 	foreach_worker(worker)
 	{
-		if (!rp_task_advance(worker->mailbox, RP_TASK_NONE, RP_TASK_DISMISSED))
+		/* an idle worker can end without a line in the server log */
+		if (worker->mailbox->latch == NULL ||
+			!rp_task_advance(worker->mailbox, RP_TASK_NONE, RP_TASK_DISMISSED))
 			TerminateBackgroundWorker(worker->handle);
 	}
 	foreach_worker(worker)
