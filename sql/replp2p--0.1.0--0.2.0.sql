@@ -11,6 +11,17 @@ SET proallargtypes = proallargtypes || 'pg_catalog.int4'::pg_catalog.regtype::pg
 	proargnames = proargnames || 'hint_code'::pg_catalog.text
 WHERE oid = 'replp2p.health()'::pg_catalog.regprocedure;
 
+-- So does stat_lag.
+UPDATE pg_catalog.pg_proc
+SET proallargtypes = proallargtypes || 'pg_catalog.int8'::pg_catalog.regtype::pg_catalog.oid,
+	proargmodes = proargmodes || 'o'::pg_catalog."char",
+	proargnames = proargnames || 'arrived_bytes'::pg_catalog.text
+WHERE oid = 'replp2p.get_stat_lag()'::pg_catalog.regprocedure;
+CREATE OR REPLACE VIEW replp2p.stat_lag AS
+	SELECT * FROM replp2p.get_stat_lag();
+COMMENT ON COLUMN replp2p.stat_lag.state IS 'idle, receiving (a large transaction), applying, waiting (for a transaction of another origin), held (its clock is ahead), paused, blocked (by a client''s lock), disconnected or error.';
+COMMENT ON COLUMN replp2p.stat_lag.arrived_bytes IS 'How much of a large transaction has arrived, as long as it is incomplete.';
+
 -- The handler by_column needs no objects.
 COMMENT ON FUNCTION replp2p.set_conflict_handler(regclass, text, regprocedure) IS
 'set on all nodes how conflicts of a table are resolved: last_writer_wins, by_column, vector_clock, or custom with an IMMUTABLE function f(older, newer, replp2p.conflict)';

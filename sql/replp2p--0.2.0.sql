@@ -1008,7 +1008,8 @@ CREATE FUNCTION replp2p.get_stat_lag(
 	OUT transactions_applied bigint,
 	OUT changes_applied bigint,
 	OUT conflicts bigint,
-	OUT stats_reset timestamptz)
+	OUT stats_reset timestamptz,
+	OUT arrived_bytes bigint)
 RETURNS SETOF record
 LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'rp_get_stat_lag';
 COMMENT ON FUNCTION replp2p.get_stat_lag() IS 'the rows behind the view stat_lag';
@@ -3352,13 +3353,14 @@ COMMENT ON COLUMN replp2p.stat_lag.lag_transactions IS 'Number and estimated siz
 COMMENT ON COLUMN replp2p.stat_lag.lag_bytes IS 'Number and estimated size of the known transactions that are not applied here.';
 COMMENT ON COLUMN replp2p.stat_lag.lag IS 'Age of the oldest change that is not applied. If that has not arrived: the time for which this node has lacked changes.';
 COMMENT ON COLUMN replp2p.stat_lag.last_applied_stamp IS 'Seq and stamp of the last applied transaction.';
-COMMENT ON COLUMN replp2p.stat_lag.state IS 'idle, applying, waiting (for a transaction of another origin), held (its clock is ahead), paused, blocked (by a client''s lock), disconnected or error.';
+COMMENT ON COLUMN replp2p.stat_lag.state IS 'idle, receiving (a large transaction), applying, waiting (for a transaction of another origin), held (its clock is ahead), paused, blocked (by a client''s lock), disconnected or error.';
 COMMENT ON COLUMN replp2p.stat_lag.last_error IS 'Last error of applying or of the link, and its time.';
 COMMENT ON COLUMN replp2p.stat_lag.last_error_at IS 'Last error of applying or of the link, and its time.';
 COMMENT ON COLUMN replp2p.stat_lag.transactions_applied IS 'Number of applied transactions and rows, and of conflicts.';
 COMMENT ON COLUMN replp2p.stat_lag.changes_applied IS 'Number of applied transactions and rows, and of conflicts.';
 COMMENT ON COLUMN replp2p.stat_lag.conflicts IS 'Number of applied transactions and rows, and of conflicts.';
 COMMENT ON COLUMN replp2p.stat_lag.stats_reset IS 'Time since which the counters count.';
+COMMENT ON COLUMN replp2p.stat_lag.arrived_bytes IS 'How much of a large transaction has arrived, as long as it is incomplete.';
 
 COMMENT ON COLUMN replp2p.stat_flow.node_name IS 'Name of the peer.';
 COMMENT ON COLUMN replp2p.stat_flow.state IS 'off, ignored (not linked or not active), stalled (it does not apply), applying or limiting.';

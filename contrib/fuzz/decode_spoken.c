@@ -192,6 +192,23 @@ fuzz_pull(const uint8_t *bytes, size_t length)
 					 again.wants[i].from_start == pull.wants[i].from_start);
 }
 
+/* A fragment lies within its batch, and has only one encoding. */
+static void
+fragment_try(const P2pBlock *block)
+{
+	P2pFragment fragment;
+	P2pWriter w = fuzz_writer();
+
+	if (p2p_get_fragment(block, &fragment) != P2P_OK)
+		return;
+	FUZZ_REQUIRE(fragment.bytes.length > 0 && fragment.offset < fragment.batch_length &&
+				 fragment.bytes.length <= fragment.batch_length - fragment.offset);
+	p2p_put_fragment(&w, &fragment);
+	FUZZ_REQUIRE(!w.overflow && w.length <= fragment.bytes.length + P2P_FRAGMENT_OVERHEAD &&
+				 w.length > block->length &&
+				 memcmp(w.data + w.length - block->length, block->bytes, block->length) == 0);
+}
+
 /* The dictionary stays, so that its areas become full. */
 static void
 dictionary_try(const uint8_t *batches, size_t length)
@@ -224,6 +241,7 @@ fuzz_pull_reply(const uint8_t *bytes, size_t length)
 		FUZZ_REQUIRE(++batches <= length);
 		FUZZ_REQUIRE(batch.length == 0 ||
 					 (batch.bytes >= bytes && batch.bytes + batch.length <= bytes + length));
+		fragment_try(&batch);
 	}
 	dictionary_try(bytes, length);
 }

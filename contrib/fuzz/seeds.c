@@ -315,6 +315,11 @@ seed_messages(void)
 	p2p_put_pull(&w, &pull);
 	put_writer("pull", 0, &w, 1);
 	put_message(&w);
+	p2p_put_pull(&w, &(P2pPull) {.nwants = 1, .wants = {{.offset = 300}}, .reply_bytes = 100});
+	put_message(&w);
+	p2p_put_pull_reply_start(&w);
+	p2p_put_fragment(&w, &(P2pFragment) {.batch_length = 9, .bytes = {(const uint8_t *) "P2", 2}});
+	put_message(&w);
 	fill_vector(&copy.after, 2);
 	p2p_put_copy(&w, &copy);
 	put_message(&w);

@@ -9,8 +9,11 @@
  *	                  varint r, r * { origin, u64 same_since, u64 counter, u32 age_s,
  *	                  64 signature }, u8 is_brief, varint applied_seq, u8 cannot_apply
  *	  PULL            u32 wait_ms, u32 max_bytes, u32 max_replies, varint n,
- *	                  n * { origin, u64 after_seq, u32 parts, u8 from_start }
- *	  PULL_REPLY      block (a batch) to the end
+ *	                  n * { origin, u64 after_seq, u32 parts, u8 from_start }; if reply_bytes is
+ *	                  not 0, then u32 reply_bytes, u8 continues, n * varint offset
+ *	  PULL_REPLY      block (a batch or a fragment) to the end. A fragment is "P2PF", origin,
+ *	                  u64 first_seq, u64 last_seq, u32 part, u8 partial, u8 final,
+ *	                  u32 batch_length, u32 offset, and bytes to the end of the block
  *	  ACKS            u64 incarnation, u64 counter, u64 stored_seq, u64 applied_seq, i64 yields_to
  *	  JOIN(_CHECK)    32 secret, text name, text dsn, u32 server_version, text encoding
  *	  JOIN_REPLY      text group_name, sponsor (origin), text sponsor_name, u64 admission_seq
@@ -32,6 +35,9 @@
 
 #define STATE_TAG "replp2p state 1"
 #define STATE_GROUP_AT 1
+#define FRAGMENT_MAGIC "P2PF"
+#define FRAGMENT_MAGIC_SIZE 4
+#define FRAGMENT_HEADER_SIZE 54
 
 /* Return P2P_OK if the reader has read exactly the whole message. */
 static P2pStatus
@@ -443,6 +449,12 @@ p2p_put_pull(P2pWriter *w, const P2pPull *pull)
 		p2p_put_u32(w, want->parts);
 		p2p_put_u8(w, want->from_start);
 	}
+	if (pull->reply_bytes == 0)
+		return;
+	p2p_put_u32(w, pull->reply_bytes);
+	p2p_put_u8(w, pull->continues);
+	for (uint32_t i = 0; i < pull->nwants; i++)
+		p2p_put_varint(w, pull->wants[i].offset);
 }
 
 /* Read a PULL request. r must be positioned after the kind byte. */
@@ -465,8 +477,19 @@ p2p_get_pull(P2pReader *r, P2pPull *pull)
 		want->after_seq = p2p_get_u64(r);
 		want->parts = p2p_get_u32(r);
 		want->from_start = p2p_get_bool(r);
+		want->offset = 0;
 	}
-	return finish(r);
+	pull->reply_bytes = 0;
+	pull->continues = false;
+	if (p2p_reader_left(r) == 0)
+		return finish(r);
+	pull->reply_bytes = p2p_get_u32(r);
+	pull->continues = p2p_get_bool(r);
+	for (uint32_t i = 0; i < pull->nwants && status == P2P_OK; i++)
+		status = get_count(r, UINT32_MAX, &pull->wants[i].offset);
+	if (status != P2P_OK)
+		return status;
+	return pull->reply_bytes == 0 ? P2P_CORRUPT : finish(r);
 }
 
 /* Write the start of PULL_REPLY; p2p_put_block adds each batch. */
@@ -491,6 +514,54 @@ p2p_pull_reply_next(P2pReader *r, P2pBlock *batch)
 	if (!r->bad && batch->length == 0)
 		p2p_reader_fail(r);
 	return r->bad ? P2P_CORRUPT : P2P_OK;
+}
+
+void
+p2p_put_fragment(P2pWriter *w, const P2pFragment *fragment)
+{
+	p2p_put_varint(w, FRAGMENT_HEADER_SIZE + fragment->bytes.length);
+	p2p_put_bytes(w, FRAGMENT_MAGIC, FRAGMENT_MAGIC_SIZE);
+	p2p_put_origin(w, &fragment->origin);
+	p2p_put_u64(w, fragment->span.first_seq);
+	p2p_put_u64(w, fragment->span.last_seq);
+	p2p_put_u32(w, fragment->span.part);
+	p2p_put_u8(w, fragment->span.partial);
+	p2p_put_u8(w, fragment->span.final);
+	p2p_put_u32(w, fragment->batch_length);
+	p2p_put_u32(w, fragment->offset);
+	p2p_put_bytes(w, fragment->bytes.bytes, fragment->bytes.length);
+}
+
+bool
+p2p_is_fragment(const P2pBlock *block)
+{
+	return block->length >= FRAGMENT_MAGIC_SIZE &&
+		   memcmp(block->bytes, FRAGMENT_MAGIC, FRAGMENT_MAGIC_SIZE) == 0;
+}
+
+P2pStatus
+p2p_get_fragment(const P2pBlock *block, P2pFragment *fragment)
+{
+	P2pReader r;
+
+	if (!p2p_is_fragment(block) || block->length <= FRAGMENT_HEADER_SIZE)
+		return P2P_CORRUPT;
+	p2p_reader_init(&r, block->bytes + FRAGMENT_MAGIC_SIZE, block->length - FRAGMENT_MAGIC_SIZE);
+	p2p_get_origin(&r, &fragment->origin);
+	fragment->span.first_seq = p2p_get_u64(&r);
+	fragment->span.last_seq = p2p_get_u64(&r);
+	fragment->span.part = p2p_get_u32(&r);
+	fragment->span.partial = p2p_get_bool(&r);
+	fragment->span.final = p2p_get_bool(&r);
+	fragment->batch_length = p2p_get_u32(&r);
+	fragment->offset = p2p_get_u32(&r);
+	fragment->bytes.length = p2p_reader_left(&r);
+	fragment->bytes.bytes = p2p_get_bytes(&r, fragment->bytes.length);
+	if (fragment->batch_length > P2P_BATCH_MAX_HEADER + P2P_BATCH_MAX_BODY)
+		return P2P_TOO_LARGE;
+	if ((uint64_t) fragment->offset + fragment->bytes.length > fragment->batch_length)
+		return P2P_CORRUPT;
+	return finish(&r);
 }
 
 void

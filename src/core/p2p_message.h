@@ -8,7 +8,7 @@
  *	  GOSSIP_REPLY server's clock, digest, states newer than the client's digest, suspicions
  *	  PULL         long poll: cursors of the origins wanted, wait_ms, max_bytes,
  *				   max_replies
- *	  PULL_REPLY   batches, verbatim
+ *	  PULL_REPLY   batches, verbatim; fragments of long batches, if the PULL has reply_bytes
  *	  PUSH         the client's incarnation, and batches as in PULL_REPLY. The reply is a PULL for
  *				   the next ones. A server requests it with wants_push in GOSSIP_REPLY
  *	  PACKED       a short PULL_REPLY or PUSH, compressed (p2p_dictionary.h)
@@ -269,6 +269,7 @@ typedef struct P2pPullWant
 	uint64_t after_seq; /* the last complete transaction that the client has */
 	uint32_t parts;     /* number of parts of the next transaction that the client has */
 	bool from_start;    /* the client's log is empty, so begin with the oldest batch */
+	uint32_t offset;    /* bytes of the next batch that the client has; only with reply_bytes */
 } P2pPullWant;
 
 /* A PULL request, with which a client asks a peer for batches. */
@@ -280,9 +281,16 @@ typedef struct P2pPull
 	uint32_t max_replies;
 	uint32_t nwants;
 	P2pPullWant wants[P2P_MAX_MEMBERS];
+	/*
+	 * If not 0, the server sends max_bytes as several replies, which count as one for max_replies.
+	 * All but the last have at least reply_bytes, and about twice as many at most. A longer batch
+	 * is sent in fragments. This needs P2P_PROTOCOL_FRAGMENTS.
+	 */
+	uint32_t reply_bytes;
+	bool continues; /* only with reply_bytes: the request does not end after max_bytes */
 } P2pPull;
 
-#define P2P_PULL_MAX_SIZE (20 + P2P_MAX_MEMBERS * 48)
+#define P2P_PULL_MAX_SIZE (25 + P2P_MAX_MEMBERS * 48)
 void p2p_put_pull(P2pWriter *w, const P2pPull *pull);
 P2pStatus p2p_get_pull(P2pReader *r, P2pPull *pull);
 
@@ -294,6 +302,26 @@ void p2p_put_pull_reply_start(P2pWriter *w);
  * P2P_CORRUPT.
  */
 P2pStatus p2p_pull_reply_next(P2pReader *r, P2pBlock *batch);
+
+/* Some bytes of a batch. In a PULL_REPLY or PUSH, a fragment can take the place of a batch. */
+typedef struct P2pFragment
+{
+	P2pOrigin origin;
+	P2pSpan span;
+	uint32_t batch_length;
+	uint32_t offset; /* of `bytes` in the batch */
+	P2pBlock bytes;
+} P2pFragment;
+
+/* Maximum size in bytes of an encoded fragment without its bytes, with the length of its block. */
+#define P2P_FRAGMENT_OVERHEAD 64
+
+/* Append a fragment to a PULL_REPLY. */
+void p2p_put_fragment(P2pWriter *w, const P2pFragment *fragment);
+/* Return whether a result of p2p_pull_reply_next() is a fragment, and not a whole batch. */
+bool p2p_is_fragment(const P2pBlock *block);
+/* Read a fragment. Its bytes point into the block, are not empty, and end within batch_length. */
+P2pStatus p2p_get_fragment(const P2pBlock *block, P2pFragment *fragment);
 
 /* A PUSH request, with which a client sends its own batches. */
 typedef struct P2pPush

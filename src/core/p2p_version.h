@@ -41,6 +41,8 @@
 #define P2P_PROTOCOL_PACKING 2
 /* From this version on, a table may have the conflict handler by_column (p2p_columns.h). */
 #define P2P_PROTOCOL_BY_COLUMN 2
+/* From this version on, a PULL may ask for short replies, with fragments (p2p_message.h). */
+#define P2P_PROTOCOL_FRAGMENTS 2
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

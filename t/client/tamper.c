@@ -7,7 +7,8 @@
  * Finds the batch with transaction SEQ, changes it in place, and corrects the CRC-32C of the
  * record. HOW is one of:
  *
- *	  body        flip a bit of the body
+ *	  body        flip a bit at the end of the body
+ *	  front       flip a bit at its beginning
  *	  resign      change nothing, but sign with the key in KEYFILE
  *	  previous    another previous hash, signed with the key in KEYFILE
  *	  group       another group, signed with the key in KEYFILE
@@ -70,6 +71,8 @@ falsify(uint8_t *bytes, P2pBatch *batch, const char *how, const char *key_file)
 {
 	if (strcmp(how, "body") == 0)
 		bytes[batch->header_length + batch->body_length - 1] ^= 1;
+	if (strcmp(how, "front") == 0)
+		bytes[batch->header_length] ^= 1;
 	if (strcmp(how, "previous") == 0)
 		batch->previous_hash[0] ^= 1;
 	if (strcmp(how, "group") == 0)

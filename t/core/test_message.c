@@ -419,7 +419,7 @@ write_pull(P2pPull *pull, uint32_t n)
 	pull->max_replies = 64;
 	pull->nwants = n;
 	for (uint32_t i = 0; i < n && i < P2P_MAX_MEMBERS; i++)
-		pull->wants[i] = (P2pPullWant) {{{{(uint8_t) i}}, 1}, UINT64_MAX, i, i % 2 == 0};
+		pull->wants[i] = (P2pPullWant) {{{{(uint8_t) i}}, 1}, UINT64_MAX, i, i % 2 == 0, 0};
 	p2p_put_pull(&w, pull);
 	return w;
 }
@@ -446,6 +446,84 @@ test_message_pull_round_trips_within_its_size(void **unused)
 		assert_int_equal(found.wants[i].parts, i);
 		assert_int_equal(found.wants[i].from_start, i % 2 == 0);
 	}
+}
+
+static void
+test_message_pull_has_offsets_only_with_short_replies(void **unused)
+{
+	static P2pPull pull;
+	static P2pPull found;
+	size_t old_length = write_pull(&pull, P2P_MAX_MEMBERS).length;
+	P2pWriter w = start();
+	P2pReader r;
+
+	(void) unused;
+	for (uint32_t i = 0; i < P2P_MAX_MEMBERS; i++)
+		pull.wants[i].offset = UINT32_MAX - i;
+	pull.continues = true;
+	p2p_put_pull(&w, &pull);
+	assert_int_equal(w.length, old_length); /* a node of 0.1.0 can read it */
+
+	pull.reply_bytes = 4096;
+	w = start();
+	p2p_put_pull(&w, &pull);
+	assert_true(w.length <= P2P_PULL_MAX_SIZE);
+	r = behind_kind(&w, P2P_MSG_PULL);
+	assert_int_equal(p2p_get_pull(&r, &found), P2P_OK);
+	assert_true(found.reply_bytes == 4096 && found.continues);
+	for (uint32_t i = 0; i < P2P_MAX_MEMBERS; i++)
+		assert_int_equal(found.wants[i].offset, UINT32_MAX - i);
+	for (size_t n = old_length; n < w.length; n++)
+	{
+		p2p_reader_init(&r, memory + 1, n - 1);
+		assert_int_equal(p2p_get_pull(&r, &found), n == old_length ? P2P_OK : P2P_CORRUPT);
+		assert_true(n > old_length || (found.reply_bytes == 0 && found.wants[0].offset == 0));
+	}
+}
+
+static void
+test_message_fragment_lies_within_its_batch(void **unused)
+{
+	static const struct
+	{
+		uint32_t batch_length;
+		uint32_t offset;
+		size_t length;
+		P2pStatus status;
+	} cases[] = {{10, 0, 3, P2P_OK},      {10, 7, 3, P2P_OK},
+				 {10, 8, 3, P2P_CORRUPT}, {10, UINT32_MAX, 3, P2P_CORRUPT},
+				 {10, 0, 0, P2P_CORRUPT}, {UINT32_MAX, 0, 3, P2P_TOO_LARGE}};
+
+	(void) unused;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	{
+		P2pFragment fragment = {{{{7}}, 2},
+								{.first_seq = 5, .last_seq = 6, .part = 3, .partial = true},
+								cases[i].batch_length,
+								cases[i].offset,
+								{(const uint8_t *) "abc", cases[i].length}};
+		P2pFragment found;
+		P2pWriter w = start();
+		P2pReader r;
+		P2pBlock block;
+
+		p2p_put_pull_reply_start(&w);
+		p2p_put_fragment(&w, &fragment);
+		r = behind_kind(&w, P2P_MSG_PULL_REPLY);
+		assert_int_equal(p2p_pull_reply_next(&r, &block), P2P_OK);
+		assert_int_equal(p2p_reader_left(&r), 0);
+		assert_int_equal(p2p_get_fragment(&block, &found), cases[i].status);
+		if (cases[i].status != P2P_OK)
+			continue;
+		assert_true(p2p_origin_equal(&found.origin, &fragment.origin));
+		assert_true(found.span.first_seq == 5 && found.span.last_seq == 6 && found.span.part == 3 &&
+					found.span.partial && !found.span.final);
+		assert_true(found.batch_length == 10 && found.offset == fragment.offset);
+		assert_int_equal(found.bytes.length, 3);
+		assert_memory_equal(found.bytes.bytes, "abc", 3);
+	}
+	assert_false(p2p_is_fragment(&(P2pBlock) {(const uint8_t *) "P2PB", 4}));
+	assert_false(p2p_is_fragment(&(P2pBlock) {(const uint8_t *) "P2PF", 3}));
 }
 
 static void
@@ -806,6 +884,8 @@ main(void)
 		cmocka_unit_test(test_message_gossip_round_trips_within_its_size),
 		cmocka_unit_test(test_message_gossip_holds_its_limits),
 		cmocka_unit_test(test_message_pull_round_trips_within_its_size),
+		cmocka_unit_test(test_message_pull_has_offsets_only_with_short_replies),
+		cmocka_unit_test(test_message_fragment_lies_within_its_batch),
 		cmocka_unit_test(test_message_pull_holds_its_limits),
 		cmocka_unit_test(test_message_pull_reply_yields_its_batches),
 		cmocka_unit_test(test_message_join_round_trips_within_its_size),

@@ -59,3 +59,22 @@ rp_link_status_down(RpNode *node, int slot, bool has_failed)
 		contact->connect_failed_at = now;
 	LWLockRelease(&node->contacts->lock);
 }
+
+void
+rp_link_status_broken(RpNode *node, int slot, RpLinkPurpose purpose)
+{
+	RpBreaks *breaks = &node->contacts->members[slot].breaks[purpose];
+	int64 now_us = rp_monotonic_us();
+	uint64 incarnation;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	incarnation = node->members[slot].incarnation.id;
+	LWLockRelease(&node->lock);
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	if (breaks->count == 0 || breaks->incarnation != incarnation ||
+		now_us - breaks->last_us >= RP_BREAKS_END_US)
+		*breaks = (RpBreaks) {.first_us = now_us, .incarnation = incarnation};
+	breaks->count++;
+	breaks->last_us = now_us;
+	LWLockRelease(&node->contacts->lock);
+}

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "link/link.h"
-#include "node/shmem.h"
+#include "node/progress/contacts.h"
 
 /* Note which protocol versions the member supports, if the last handshake has shown that. */
 void rp_link_status_versions(RpNode *node, int slot, const RpLink *control);
@@ -20,5 +20,7 @@ void rp_link_status_answered(RpNode *node, int slot, const RpLink *control, Time
 							 int64 peer_clock);
 /* Note that the link has failed, or was closed. */
 void rp_link_status_down(RpNode *node, int slot, bool has_failed);
+/* Count that an open link to the member in `slot` has broken. */
+void rp_link_status_broken(RpNode *node, int slot, RpLinkPurpose purpose);
 
 #endif /* RP_GOSSIP_LINK_STATUS_H */

@@ -37,7 +37,10 @@ typedef struct RpPeer
 	int64 states_due_us; /* 0 = the peer lacks no state */
 	bool lacks;          /* its last answer shows that it lacks a state */
 	int64 poll_due_us;
-	int64 full_us;          /* when it last had more for this node than a reply can hold */
+	int64 full_us;          /* when it last had a backlog for this node */
+	int64 sending_us;       /* when the first of its consecutive full replies arrived */
+	bool is_sending;        /* its last reply was full, so more is on its way or follows soon */
+	bool has_one_answer;    /* the open PULL ends with the first reply that is not full */
 	bool is_trickling;      /* most of its last batches had one transaction */
 	P2pPace pace;           /* for the PULLs */
 	TimestampTz sent_clock; /* own clock when the last GOSSIP was sent */
@@ -49,6 +52,8 @@ typedef struct RpPeer
 	RpPushing pushing;
 	P2pPullWant push_want; /* these two are from its last reply to PUSH */
 	uint32 push_max_bytes;
+	uint32 push_bytes;   /* what the line carries in about a second; 0 = it takes no fragments */
+	bool push_was_full;  /* the last PUSH had push_bytes */
 	int64 push_after_us; /* replp2p.remote_bandwidth allows no PUSH of the member before this */
 } RpPeer;
 

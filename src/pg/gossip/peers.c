@@ -17,6 +17,9 @@
  */
 #include "postgres.h"
 
+#include <sys/ioctl.h>
+
+#include "storage/latch.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
@@ -61,6 +64,12 @@
  * reply at least every replp2p.poll_timeout.
  */
 #define MANY_REPLIES 10000
+
+/*
+ * While a backlog arrives, its link is read up to this many times in a row. So one flush of the
+ * logs covers many short replies, and the other links wait for a few megabytes at most.
+ */
+#define MAX_READS 64
 
 static bool link_is_wanted(RpNode *node, int slot, RpPeer *wanted);
 static void open_peer(RpPeers *peers, int slot, const RpPeer *wanted);
@@ -289,6 +298,7 @@ static void
 control_link_continue(RpPeers *peers, int slot, bool ready)
 {
 	RpPeer *peer = &peers->peers[slot];
+	bool was_open = rp_link_is_open(peer->control);
 
 	if (rp_election_runs(peers->node))
 		rp_link_backoff_shorten(peer->control);
@@ -308,10 +318,22 @@ control_link_continue(RpPeers *peers, int slot, bool ready)
 				control_failed(peers, slot, peer->control->error);
 			break;
 		case RP_LINK_FAILED:
+			if (was_open)
+				rp_link_status_broken(peers->node, slot, RP_CONTROL_LINK);
 			rp_link_status_versions(peers->node, slot, peer->control);
 			control_failed(peers, slot, peer->control->error);
 			break;
 	}
+}
+
+/* Return whether a link can read something without waiting. */
+static bool
+link_has_input(const RpLink *link)
+{
+	int waiting = 0;
+
+	return link->state == RP_LINK_BUSY && (rp_link_wants(link) & WL_SOCKET_READABLE) != 0 &&
+		   ioctl(rp_link_socket(link), FIONREAD, &waiting) == 0 && waiting > 0;
 }
 
 /* Continue with a poll link. */
@@ -319,13 +341,14 @@ static void
 poll_link_continue(RpPeers *peers, int slot, bool ready)
 {
 	RpPeer *peer = &peers->peers[slot];
-
 	RpLinkEvent event;
+	int reads = 0;
 
 	do
 	{
+		bool was_open = rp_link_is_open(peer->poll);
+
 		event = rp_link_step(peer->poll, ready);
-		ready = false;
 		switch (event)
 		{
 			case RP_LINK_NOTHING:
@@ -336,14 +359,19 @@ poll_link_continue(RpPeers *peers, int slot, bool ready)
 				break;
 			case RP_LINK_REPLIED:
 				rp_poll_reply_handle(peers, slot);
+				peers->more |= peer->is_sending;
 				break;
 			case RP_LINK_FAILED:
+				if (was_open)
+					rp_link_status_broken(peers->node, slot, RP_POLL_LINK);
 				rp_peer_error_record(peers->node, slot, peer->poll->error);
 				rp_pull_unanswered(peers->pull, slot);
 				peers->plan_due = true;
 				break;
 		}
-	} while (event == RP_LINK_REPLIED);
+		ready = event == RP_LINK_NOTHING && peer->is_sending && ++reads < MAX_READS &&
+				link_has_input(peer->poll);
+	} while (event == RP_LINK_REPLIED || ready);
 }
 
 /* Note that the control link is down, and discard the digest: the peer may have restarted. */
@@ -512,17 +540,21 @@ send_pull(RpPeers *peers, int slot)
 {
 	RpPeer *peer = &peers->peers[slot];
 	int64 timeout_ms = (int64) rp_poll_timeout_ms + (int64) rp_connect_timeout_s * 1000;
+	/* rtt_us is read without a lock: only gossip writes it. */
+	bool is_far = peers->node->contacts->members[slot].rtt_us >= LONG_WAY_US;
 	bool streams = p2p_pace_rate(&peer->pace, rp_monotonic_us()) <= P2P_PACE_QUIET ||
 				   peer->is_trickling || rp_acks_any_wanted(peers->node) ||
-				   rp_acks_any_awaited(peers->node) || rp_election_runs(peers->node) ||
-				   /* rtt_us is read without a lock: only gossip writes it. */
-				   peers->node->contacts->members[slot].rtt_us >= LONG_WAY_US;
+				   rp_acks_any_awaited(peers->node) || rp_election_runs(peers->node) || is_far;
+	RpPullManner manner = {.max_replies = streams ? MANY_REPLIES : 1,
+						   .is_fragmented = peer->poll->session.protocol >= P2P_PROTOCOL_FRAGMENTS,
+						   .continues = is_far};
 	StringInfoData request;
 
 	initStringInfo(&request);
-	if (!rp_pull_request(peers->pull, slot, streams ? MANY_REPLIES : 1, &request))
+	if (!rp_pull_request(peers->pull, slot, manner, &request))
 		return;
-	if (streams)
+	peer->has_one_answer = !streams;
+	if (streams || manner.is_fragmented)
 		rp_link_stream(peer->poll, request.data, request.len, timeout_ms);
 	else
 		rp_link_send(peer->poll, request.data, request.len, timeout_ms);

@@ -36,7 +36,8 @@
  *
  * After a full reply the next PULL is sent before the batches are durable, so that both sides work
  * at the same time. Cursors therefore run ahead of what is published as stored, which is durable.
- * pull_store.c describes how batches get to apply, to other peers and to disk.
+ * pull_store.c describes how batches get to apply, to other peers and to disk. A long batch arrives
+ * in fragments, and takes the steps above when it is complete (pull_fragments.c).
  *
  * Where a log may begin: at the origin's first batch (seq 1, previous hash zero); on a node that
  * joined, anywhere up to the end of what its copy covers. The part that the copy covers contains
@@ -55,6 +56,7 @@
 
 #include "gossip/link_errors.h"
 #include "gossip/pull_delivery.h"
+#include "gossip/pull_fragments.h"
 #include "gossip/pull_refill.h"
 #include "gossip/pull_store.h"
 #include "log/log_pack.h"
@@ -89,10 +91,14 @@
 #define PULL_BYTES (2 * 1024 * 1024)
 /* The least limit, if replp2p.remote_bandwidth is low. */
 #define PULL_LEAST_BYTES 8192
+/* A broken connection loses at most twice as much: one second of a line with 64 kB/s. */
+#define REPLY_BYTES (32 * 1024)
 
 static void member_copy(RpPull *pull, int slot);
 static int choose_relay(RpPull *pull, int slot, const bool *reachable);
 static int choose_source(RpPull *pull, int slot, const bool *reachable, const int64 *rtt_us);
+static bool fragment_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
+							 char **error);
 static bool batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 						  char **error);
 static void batch_run_add(PulledLog *log, const P2pBatch *batch, const P2pBlock *bytes);
@@ -391,6 +397,7 @@ want_of(const PulledLog *log)
 	return (P2pPullWant) {.origin = log->origin,
 						  .after_seq = log->cursor.seq,
 						  .parts = log->cursor.parts,
+						  .offset = rp_fragments_length(log),
 						  .from_start = !log->cursor.started && log->covered_seq > 0};
 }
 
@@ -419,7 +426,7 @@ rp_pull_takes_push(const RpPull *pull, int peer)
 void
 rp_pull_request_push(RpPull *pull, int peer, P2pPull *request)
 {
-	request->max_bytes = reply_limit(pull, peer);
+	request->max_bytes = request->reply_bytes = reply_limit(pull, peer);
 	request->wants[request->nwants++] = want_of(&pull->logs[peer]);
 }
 
@@ -437,7 +444,7 @@ rp_pull_receive_pushed(RpPull *pull, int peer, const void *bytes, size_t length,
 
 /* Append the PULL for all origins for which the peer was chosen. */
 bool
-rp_pull_request(RpPull *pull, int peer, uint32 max_replies, StringInfo request)
+rp_pull_request(RpPull *pull, int peer, RpPullManner manner, StringInfo request)
 {
 	P2pPull *message = palloc0(sizeof(P2pPull));
 	RpSlotSet *asked = &pull->asked[peer];
@@ -445,7 +452,10 @@ rp_pull_request(RpPull *pull, int peer, uint32 max_replies, StringInfo request)
 	memset(asked, 0, sizeof(*asked));
 	message->wait_ms = (uint32) rp_poll_timeout_ms;
 	message->max_bytes = pull->max_bytes[peer] = reply_limit(pull, peer);
-	message->max_replies = max_replies;
+	message->max_replies = manner.max_replies;
+	if (manner.is_fragmented)
+		message->reply_bytes = pull->max_bytes[peer] = Min(message->max_bytes, REPLY_BYTES);
+	message->continues = manner.continues && message->max_bytes == PULL_BYTES;
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{
 		const PulledLog *log = &pull->logs[slot];
@@ -488,7 +498,6 @@ rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length, RpPull
 	P2pBlock block;
 	P2pStatus status = P2P_OK;
 	bool sound = true;
-	int seen = 0;
 
 	memset(taken, 0, sizeof(*taken));
 	taken->full = length + 1 >= pull->max_bytes[peer]; /* with the kind byte */
@@ -506,11 +515,12 @@ rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length, RpPull
 	while (sound && (status = p2p_pull_reply_next(&r, &block)) == P2P_OK)
 	{
 		CHECK_FOR_INTERRUPTS();
-		seen++;
-		sound = batch_receive(pull, peer, &block, taken, error);
+		sound = p2p_is_fragment(&block) ? fragment_receive(pull, peer, &block, taken, error)
+										: batch_receive(pull, peer, &block, taken, error);
 	}
 	for (int slot = 0; slot < pull->nslots; slot++)
 		batch_run_append(pull, slot, peer, taken);
+	rp_fragments_publish(pull);
 	if (!sound)
 		return false;
 	if (status != P2P_END)
@@ -522,9 +532,38 @@ rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length, RpPull
 		pull->stale_us = rp_monotonic_us();
 	LWLockAcquire(&pull->node->contacts->lock, LW_EXCLUSIVE);
 	contact->bytes_received += (int64) length;
-	contact->batches_received += seen;
+	contact->batches_received += taken->seen;
 	LWLockRelease(&pull->node->contacts->lock);
 	return true;
+}
+
+/* Keep a fragment, and receive the batch that it completes. Returns false like batch_receive(). */
+static bool
+fragment_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken, char **error)
+{
+	P2pFragment fragment;
+	P2pBlock batch;
+	RpFragmentFate fate;
+	bool sound = true;
+	int slot;
+
+	if (p2p_get_fragment(bytes, &fragment) != P2P_OK)
+	{
+		*error = "malformed fragment of a batch";
+		return false;
+	}
+	slot = rp_member_by_origin(pull->node, &fragment.origin);
+	fate = rp_fragment_add(pull, peer, slot, &fragment, &batch);
+	taken->has_fragment |= fate == RP_FRAGMENT_KEPT;
+	if (fate == RP_FRAGMENT_MISPLACED)
+		peer_penalise(pull, slot, peer);
+	if (fate == RP_FRAGMENT_COMPLETES)
+	{
+		sound = batch_receive(pull, peer, &batch, taken, error);
+		if (!sound)
+			peer_penalise(pull, slot, peer);
+	}
+	return sound;
 }
 
 /*
@@ -538,6 +577,7 @@ batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 	PulledLog *log;
 	int slot;
 
+	taken->seen++;
 	/* the origin has a newer release; the batches of other origins in the reply are still usable */
 	if (status == P2P_BAD_VERSION)
 	{

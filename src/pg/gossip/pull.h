@@ -51,12 +51,20 @@ void rp_pull_watch(RpPull *pull);
  * reachable[slot] says whether that member can be asked now.
  */
 void rp_pull_plan(RpPull *pull, const bool *reachable);
+
+/* What a PULL allows the peer to send. */
+typedef struct RpPullManner
+{
+	uint32 max_replies;
+	bool is_fragmented; /* short replies; the session must have P2P_PROTOCOL_FRAGMENTS */
+	bool continues;     /* a whole backlog, unless replp2p.remote_bandwidth limits the line */
+} RpPullManner;
+
 /*
  * Append to `request` a PULL message for the member in slot `peer`. It asks for all origins that
- * rp_pull_plan() has assigned to this peer, and allows max_replies replies. Return false if there
- * is nothing to ask for.
+ * rp_pull_plan() has assigned to this peer. Return false if there is nothing to ask for.
  */
-bool rp_pull_request(RpPull *pull, int peer, uint32 max_replies, StringInfo request);
+bool rp_pull_request(RpPull *pull, int peer, RpPullManner manner, StringInfo request);
 /*
  * Return whether the last PULL request to `peer` is still current. It is stale if rp_pull_plan()
  * has since assigned other origins to this peer, or if one of the requested logs was truncated.
@@ -70,9 +78,11 @@ bool rp_pull_is_owed(const RpPull *pull, int peer);
 /* What rp_pull_receive() has accepted from one PULL_REPLY. */
 typedef struct RpPullTaken
 {
+	int seen; /* batches, including those that were not accepted */
 	int batches;
 	uint64 transactions; /* transactions that are complete now */
 	bool full;           /* the reply reached its size limit, so the peer has more */
+	bool has_fragment;   /* a fragment has continued a batch */
 } RpPullTaken;
 
 /*

@@ -38,6 +38,7 @@
 #include "gossip/pull.h"
 #include "gossip/pull_store.h"
 #include "node/progress/acks.h"
+#include "node/progress/contacts.h"
 #include "node/progress/pollers.h"
 #include "node/progress/progress.h"
 #include "node/progress/sync_state.h"
@@ -85,6 +86,7 @@ rp_pull_open_log(RpPull *pull, int slot)
 	log->cursor = end.cursor;
 	log->stamp = end.last_stamp;
 	log->oldest_seq = end.oldest_seq;
+	log->parts_bytes = 0;
 	log->unwritten = false;
 	log->dirty = false;
 	MemoryContextSwitchTo(old);
@@ -92,6 +94,9 @@ rp_pull_open_log(RpPull *pull, int slot)
 	rp_progress_write_begin(pull->node);
 	pull->node->progress->origins[slot].oldest_seq = 0;
 	rp_progress_write_end(pull->node);
+	LWLockAcquire(&pull->node->contacts->lock, LW_EXCLUSIVE);
+	pull->node->contacts->members[slot].arrived_bytes = 0;
+	LWLockRelease(&pull->node->contacts->lock);
 	pull_publish_end(pull, slot);
 }
 
@@ -216,6 +221,8 @@ batch_account(RpPull *pull, PulledLog *log, const P2pBatch *batch)
 	p2p_cursor_advance(&log->cursor, &batch->span, batch->hash);
 	if (batch->span.final)
 		log->stamp = batch->last_stamp;
+	log->parts_bytes =
+		batch->span.final ? 0 : log->parts_bytes + batch->header_length + batch->body_length;
 	log->unwritten = true;
 	log->dirty = true;
 	pull->unwritten++;

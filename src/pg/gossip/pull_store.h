@@ -17,6 +17,16 @@
 /* A value of PulledLog.asked_after: the change log was truncated after the peer was last asked. */
 #define RP_TRUNCATED_SINCE PG_UINT64_MAX
 
+/* The beginning of a batch that arrives in fragments (pull_fragments.c). */
+typedef struct PartialBatch
+{
+	MemoryContext context; /* of the bytes; NULL = there is no such batch */
+	StringInfoData bytes;
+	P2pSpan span;
+	uint32 batch_length;
+	int peer; /* slot of the peer that has sent all these bytes; -1 = several have */
+} PartialBatch;
+
 /*
  * The gossip worker's data about one other member, present or former. Most fields describe the
  * member's change log on this node. The fields from `heard` on describe the member as a peer that
@@ -43,6 +53,8 @@ typedef struct PulledLog
 	uint32 nrun;
 	uint32 max_run;
 	P2pCursor run_end; /* what `cursor` will be once `run` is appended */
+	PartialBatch partial;
+	uint64 parts_bytes; /* size of the parts that this worker has appended since the last seq */
 
 	int source;      /* slot of the peer that is asked for this log; -1 = none */
 	bool over_relay; /* source is the relay between the origin and this node */
@@ -72,7 +84,7 @@ struct RpPull
 	const RpIdentity *me;
 	P2pId donor; /* donor of this node's join; zeros if this node did not join */
 	int nslots;
-	uint32 max_bytes[RP_MAX_MEMBERS]; /* by peer: size limit for replies to the last PULL */
+	uint32 max_bytes[RP_MAX_MEMBERS]; /* by peer: a reply to the last PULL is full at this size */
 	bool is_hub;                      /* this node has the role "relay" */
 	bool refilled;                    /* rp_pull_refill() has run at least once */
 	int64 stale_us;                   /* when rp_pull_plan() must run again; 0 = not due */

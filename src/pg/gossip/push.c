@@ -16,6 +16,10 @@
  * So the receiver verifies and stores batches in one way only, and gossip stays the only writer of
  * its logs. It pulls again as soon as it gets a connection.
  *
+ * A PUSH counts only if it arrives completely, and must be answered within a timeout. So the origin
+ * adapts its size to what the line carries in about a second, and sends longer batches in
+ * fragments.
+ *
  * A node asks only if a server answers at the member's address, and accepts only the incarnation
  * that it follows. Otherwise a clone could push its writes while the real node is down.
  */
@@ -36,6 +40,11 @@
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "support/wait.h"
+
+/* The size of the first PUSH on a link, and the least one. */
+#define LEAST_BYTES 8192
+/* The size doubles if a PUSH takes less than half this time, and halves if it takes longer. */
+#define PUSH_US 1500000
 
 /* One PUSH on its way from a backend to gossip, in a segment that the backend has created. */
 typedef struct Parcel
@@ -72,7 +81,8 @@ push_send(RpPeers *peers, int slot)
 	{
 		P2pPull *pull = palloc0_object(P2pPull);
 
-		pull->max_bytes = peer->push_max_bytes;
+		pull->max_bytes = peer->push_bytes != 0 ? peer->push_bytes : peer->push_max_bytes;
+		pull->reply_bytes = peer->push_bytes;
 		pull->wants[pull->nwants++] = peer->push_want;
 		(void) rp_serve_pull(peers->node, slot, pull, &served);
 		if (served.data[0] != P2P_MSG_PULL_REPLY || served.len == 1)
@@ -82,6 +92,7 @@ push_send(RpPeers *peers, int slot)
 		}
 		push.batches = (P2pBlock) {(uint8 *) served.data + 1, served.len - 1};
 	}
+	peer->push_was_full = peer->push_bytes != 0 && (uint32) served.len >= peer->push_bytes;
 	p2p_writer_init(&w, palloc(P2P_PUSH_HEADER_SIZE + served.len),
 					P2P_PUSH_HEADER_SIZE + served.len);
 	p2p_put_push(&w, &push);
@@ -112,11 +123,27 @@ rp_push_send_due(RpPeers *peers)
 	}
 }
 
+/* Return the size of the next PUSH with fragments, after the answer to the last one. */
+static uint32
+push_bytes_next(RpPeers *peers, int slot)
+{
+	const RpPeer *peer = &peers->peers[slot];
+	int64 took_us = peer->control->replied_us - peer->control->sent_us -
+					peers->node->contacts->members[slot].rtt_us;
+
+	if (peer->pushing != RP_PUSH_PLACED)
+		return LEAST_BYTES;
+	if (took_us > PUSH_US)
+		return peer->push_bytes / 2;
+	return peer->push_was_full && took_us < PUSH_US / 2 ? peer->push_bytes * 2 : peer->push_bytes;
+}
+
 bool
 rp_push_reply_handle(RpPeers *peers, int slot)
 {
 	RpPeer *peer = &peers->peers[slot];
 	P2pPull *pull = palloc_object(P2pPull);
+	uint32 bytes = Max(push_bytes_next(peers, slot), LEAST_BYTES);
 	P2pReader r;
 
 	p2p_reader_init(&r, peer->control->reply.data + 1, peer->control->reply.len - 1);
@@ -131,6 +158,7 @@ rp_push_reply_handle(RpPeers *peers, int slot)
 		peer->pushing = RP_PUSH_PLACED;
 		peer->push_want = pull->wants[0];
 		peer->push_max_bytes = pull->max_bytes;
+		peer->push_bytes = Min(bytes, Min(pull->reply_bytes, RP_PULL_MAX_BYTES));
 	}
 	return true;
 }
@@ -182,6 +210,8 @@ rp_serve_push(RpNode *node, int peer, const P2pPush *push, StringInfo reply)
 	rp_exchange_snapshot_release();
 	if (push->incarnation == incarnation_of(node, peer))
 		parcel_deliver(node, peer, &push->batches, next);
+	if (rp_peer_session.protocol < P2P_PROTOCOL_FRAGMENTS)
+		next->reply_bytes = 0;
 	rp_pull_write(reply, next);
 }
 

@@ -35,6 +35,8 @@
  * Burst size: the data that replp2p.remote_bandwidth allows in this time is read without a pause.
  */
 #define LINE_BURST_US 100000
+/* A peer has a backlog for this node if all its replies are full for this long. */
+#define BACKLOG_US 10000
 
 static void eviction_hear(RpPeers *peers, int slot);
 static bool reply_is_error(const RpLink *link, P2pError *error);
@@ -177,6 +179,13 @@ rp_bandwidth_charge(RpPeers *peers, int slot, int64 now, int length)
 	return peers->line_due_us;
 }
 
+/* Return whether the open PULL can have more replies after the one that has just arrived. */
+static bool
+poll_goes_on(const RpPeer *peer)
+{
+	return peer->poll->state == RP_LINK_BUSY && (peer->is_sending || !peer->has_one_answer);
+}
+
 /* Handle ACKS, a reply to PULL: the peer acknowledges what commits here wait for. */
 static void
 poll_acks_handle(RpPeers *peers, int slot)
@@ -197,7 +206,7 @@ poll_acks_handle(RpPeers *peers, int slot)
 	/* an honest peer sends nothing twice */
 	peer->poll_due_us =
 		link->replied_us + (rp_acks_hear(peers->node, slot, &acks) ? 0 : EMPTY_DELAY_US);
-	if (link->state == RP_LINK_BUSY && !rp_pull_request_is_current(peers->pull, slot))
+	if (poll_goes_on(peer) && !rp_pull_request_is_current(peers->pull, slot))
 		rp_link_restart(link);
 }
 
@@ -211,6 +220,9 @@ rp_poll_reply_handle(RpPeers *peers, int slot)
 	RpPullTaken taken;
 	int64 line_due_us;
 
+	if (!peer->is_sending)
+		peer->sending_us = link->replied_us;
+	peer->is_sending = false;
 	if (reply_is_error(link, &refusal))
 	{
 		rp_peer_error_record(peers->node, slot, refusal.text);
@@ -234,8 +246,8 @@ rp_poll_reply_handle(RpPeers *peers, int slot)
 		return;
 	}
 	rp_link_backoff_reset(link);
-	peers->more |= taken.full;
-	if (taken.full)
+	peer->is_sending = taken.full;
+	if (taken.full && link->replied_us - peer->sending_us >= BACKLOG_US)
 		peer->full_us = link->replied_us;
 	line_due_us = rp_bandwidth_charge(peers, slot, link->replied_us, link->reply.len);
 	peer->poll_due_us = Max(link->replied_us + poll_delay(peers, peer, &taken), line_due_us);
@@ -243,8 +255,9 @@ rp_poll_reply_handle(RpPeers *peers, int slot)
 	 * Only the first reply to a request proves that a peer does not deliver. So ask again if a
 	 * later one is empty.
 	 */
-	if (link->state == RP_LINK_BUSY && (!rp_pull_request_is_current(peers->pull, slot) ||
-										(taken.batches == 0 && rp_pull_is_owed(peers->pull, slot))))
+	if (poll_goes_on(peer) &&
+		(!rp_pull_request_is_current(peers->pull, slot) ||
+		 (taken.batches == 0 && !taken.full && rp_pull_is_owed(peers->pull, slot))))
 		rp_link_restart(link);
 	else if (link->state == RP_LINK_BUSY && line_due_us > link->replied_us)
 		rp_link_pause(link, line_due_us);
@@ -260,6 +273,8 @@ poll_delay(RpPeers *peers, RpPeer *peer, const RpPullTaken *taken)
 	/*
 	 * An honest peer waits before it answers with nothing. Other peers must not cause a busy loop.
 	 */
+	if (taken->batches == 0 && taken->has_fragment && taken->full)
+		return 0;
 	if (taken->batches == 0)
 		return link->replied_us - link->sent_us <
 					   Min((int64) rp_poll_timeout_ms * 1000 / 2, EMPTY_DELAY_US)

@@ -17,6 +17,11 @@
  * The log of A here ends at 40, too, so the backend waits. Then a batch with the seqs 41 to 43 is
  * appended. The backend wakes up, and replies with this batch. Its next reply continues after 43.
  *
+ * A reply counts only if it arrives completely. So a peer can ask for short replies (reply_bytes).
+ * The backend then sends max_bytes as a series of replies, and cuts longer batches into fragments
+ * (pull_fragments.c). If the peer allows it, the next series follows without a new request. Only
+ * TCP then limits how much of a backlog is on its way.
+ *
  * If members wait for acknowledgements, a reply can also be ACKS (node/progress/acks.h).
  *
  * The batches that the peer needs can be trimmed, or damaged on this disk. If there is nothing else
@@ -77,6 +82,9 @@ typedef struct ServedLog
 	bool placed;   /* the reader is positioned after (seq, parts) */
 	uint64 seq;
 	uint32 parts;
+	/* The last batch that was read. Its bytes belong to the reader, and are valid if `placed`. */
+	P2pBlock batch;
+	P2pSpan span;
 } ServedLog;
 
 /* An origin that a PULL requests. */
@@ -110,9 +118,12 @@ static void pull_wait(RpNode *node, int peer, const P2pPull *pull, const ServedW
 static void poller_cleanup(int code, Datum arg);
 static bool any_new_batch(RpNode *node, const ServedWant *wants, int n);
 static bool latch_wait(long timeout_ms);
-static bool pull_reply_fill(RpNode *node, ServedWant *wants, int n, uint32 max_bytes,
+static bool pull_reply_fill(RpNode *node, const P2pPull *pull, ServedWant *wants, int n,
 							StringInfo reply);
-static P2pStatus pull_reply_add_batch(RpNode *node, ServedWant *want, StringInfo reply);
+static void reply_send_ahead(RpNode *node, StringInfo reply, int start);
+static bool want_is_served(RpNode *node, const ServedWant *want);
+static P2pStatus batch_read(ServedWant *want);
+static void batch_put(ServedWant *want, uint32 reply_bytes, StringInfo reply);
 static bool reader_seek(ServedWant *want);
 static void missing_batch_report(const ServedWant *want, P2pStatus status, StringInfo reply);
 
@@ -167,6 +178,8 @@ rp_serve_pull(RpNode *node, int peer, P2pPull *pull, StringInfo reply)
 	int64 rested_us = rp_monotonic_us() + Max(wait_ms, RP_PULL_MIN_WAIT_MS) * INT64CONST(1000);
 	int start = reply->len;
 
+	pull->max_bytes = Min(pull->max_bytes, RP_PULL_MAX_BYTES);
+	pull->reply_bytes = Min(pull->reply_bytes, RP_PULL_MAX_BYTES);
 	fetch_note(wants, n, rested_us);
 	pull_wait(node, peer, pull, wants, n);
 	/*
@@ -177,7 +190,7 @@ rp_serve_pull(RpNode *node, int peer, P2pPull *pull, StringInfo reply)
 				acks_reply(node, peer, reply);
 	if (told_last)
 		return true;
-	return pull_reply_fill(node, wants, n, Min(pull->max_bytes, RP_PULL_MAX_BYTES), reply) &&
+	return pull_reply_fill(node, pull, wants, n, reply) &&
 		   (reply->len > start + 1 || rp_monotonic_us() >= rested_us);
 }
 
@@ -393,12 +406,14 @@ latch_wait(long timeout_ms)
 
 /*
  * Append PULL_REPLY with batches of all requested origins in turn. Append an ERROR instead if there
- * is none, and a log could not be read. Returns true if the reply has all batches that exist.
+ * is none, and a log could not be read. Of a series of replies, all but the last are sent here.
+ * Returns whether the request may go on.
  */
 static bool
-pull_reply_fill(RpNode *node, ServedWant *wants, int n, uint32 max_bytes, StringInfo reply)
+pull_reply_fill(RpNode *node, const P2pPull *pull, ServedWant *wants, int n, StringInfo reply)
 {
 	int start = reply->len;
+	size_t sent = 0;
 	bool progress = true;
 	ServedWant *failed = NULL;
 	P2pStatus failure = P2P_OK;
@@ -416,19 +431,28 @@ pull_reply_fill(RpNode *node, ServedWant *wants, int n, uint32 max_bytes, String
 		progress = false;
 		for (int i = 0; i < n; i++)
 		{
+			size_t length = (size_t) (reply->len - start);
 			P2pStatus status;
 
-			if (wants[i].done)
+			if (wants[i].done || !want_is_served(node, &wants[i]))
 				continue;
 			/* The first batch can have any size. The reply stays far below P2P_MAX_MESSAGE. */
-			if (reply->len > start + 1 && reply->len - start >= (int) max_bytes)
-				return false;
+			if (length > 1 &&
+				length >= (pull->reply_bytes != 0 ? pull->reply_bytes : pull->max_bytes))
+			{
+				sent += length;
+				if (pull->reply_bytes == 0 || sent >= pull->max_bytes)
+					return pull->continues && failed == NULL;
+				reply_send_ahead(node, reply, start);
+			}
 			CHECK_FOR_INTERRUPTS();
-			status = pull_reply_add_batch(node, &wants[i], reply);
+			status = batch_read(&wants[i]);
 			if (status == P2P_OK)
-				progress = true;
-			else
-				wants[i].done = true;
+				batch_put(&wants[i], pull->reply_bytes, reply);
+			progress |= status == P2P_OK;
+			wants[i].done = status != P2P_OK;
+			if (status == P2P_CORRUPT)
+				rp_worker_wake(node, RP_WORKER_GOSSIP); /* it repairs logs of other origins */
 			if (status != P2P_OK && status != P2P_END)
 			{
 				failed = &wants[i];
@@ -445,51 +469,94 @@ pull_reply_fill(RpNode *node, ServedWant *wants, int n, uint32 max_bytes, String
 	return failed == NULL;
 }
 
+/* Send the PULL_REPLY that begins at `start`, and begin the next one. */
+static void
+reply_send_ahead(RpNode *node, StringInfo reply, int start)
+{
+	bytea *message = rp_exchange_seal(node, reply->data + start, reply->len - start);
+
+	rp_exchange_send_ahead(message, true);
+	pfree(message);
+	reply->len = start + 1;
+}
+
+/* Return whether there is more to send. A node with a fault must not spread its transactions. */
+static bool
+want_is_served(RpNode *node, const ServedWant *want)
+{
+	return want->extent.readable_seq > want->want->after_seq &&
+		   (want->slot != RP_SELF || rp_node_faults(node) == 0);
+}
+
 /*
- * Append the next batch of a requested origin. P2P_END: there is none yet. P2P_REFUSED: it was
- * trimmed. P2P_CORRUPT: it is damaged on this disk.
+ * Make the next batch of a requested origin the `batch` of its log. P2P_END: there is none yet.
+ * P2P_REFUSED: it was trimmed. P2P_CORRUPT: it is damaged on this disk.
  */
 static P2pStatus
-pull_reply_add_batch(RpNode *node, ServedWant *want, StringInfo reply)
+batch_read(ServedWant *want)
 {
 	ServedLog *log = want->log;
-	RpLogLimit limit = {want->extent.readable_seq, 0, false};
-	P2pBatch batch;
-	P2pBlock bytes;
-	P2pStatus status;
-	P2pWriter w;
-
-	/* nothing is new, or this node has a fault and must not spread its own transactions */
-	if (want->extent.readable_seq <= want->want->after_seq ||
-		(want->slot == RP_SELF && rp_node_faults(node) != 0))
-		return P2P_END;
+	const P2pPullWant *w = want->want;
 	/* batches that are not durable yet can vanish from the log; that is no damage */
-	limit.unsure = want->want->after_seq >= want->extent.durable_seq;
+	RpLogLimit limit = {want->extent.readable_seq, 0, w->after_seq >= want->extent.durable_seq};
+	P2pBatch batch;
+	P2pStatus status;
+
+	/* a batch is read once for all its fragments */
+	if (w->offset > 0 && log->placed && log->batch.length > 0 && !w->from_start &&
+		log->opened == want->extent.opened && log->span.first_seq == w->after_seq + 1 &&
+		log->span.part == w->parts)
+		return P2P_OK;
+	log->batch.length = 0;
 	if (!reader_seek(want))
 		return limit.unsure ? P2P_END : P2P_REFUSED;
 	log->placed = false; /* also if reading raises an ERROR */
-	status = rp_log_read_to(log->reader, &limit, &bytes, &batch);
-	if (status == P2P_CORRUPT)
-		rp_worker_wake(node, RP_WORKER_GOSSIP); /* it repairs logs of other origins */
+	status = rp_log_read_to(log->reader, &limit, &log->batch, &batch);
 	if (status != P2P_OK)
 	{
+		log->batch.length = 0;
 		log->placed = status == P2P_END;
 		return status;
 	}
 	log->placed = true;
+	log->span = batch.span;
 	/* a transaction counts only with its last part */
 	log->seq = batch.span.final ? batch.span.last_seq : batch.span.first_seq - 1;
 	log->parts = batch.span.final ? 0 : batch.span.part + 1;
-	/* the next batch, and the next reply to this PULL, continue here */
-	*want->want =
-		(P2pPullWant) {.origin = want->want->origin, .after_seq = log->seq, .parts = log->parts};
+	return P2P_OK;
+}
 
-	enlargeStringInfo(reply, (int) bytes.length + 10);
-	p2p_writer_init(&w, reply->data + reply->len, bytes.length + 10);
-	p2p_put_block(&w, bytes.bytes, bytes.length);
+/* Append the batch that was read, or its next fragment, and advance the request. */
+static void
+batch_put(ServedWant *want, uint32 reply_bytes, StringInfo reply)
+{
+	const ServedLog *log = want->log;
+	uint32 whole = (uint32) log->batch.length;
+	/* an offset beyond the end belongs to another batch, which the peer then discards */
+	uint32 offset = want->want->offset < whole ? want->want->offset : 0;
+	uint32 length = reply_bytes == 0 ? whole : Min(whole - offset, reply_bytes);
+	P2pFragment fragment = {
+		log->origin, log->span, whole, offset, {log->batch.bytes + offset, length}};
+	P2pWriter w;
+
+	enlargeStringInfo(reply, (int) length + P2P_FRAGMENT_OVERHEAD);
+	p2p_writer_init(&w, reply->data + reply->len, length + P2P_FRAGMENT_OVERHEAD);
+	if (length == whole)
+		p2p_put_block(&w, log->batch.bytes, whole);
+	else
+		p2p_put_fragment(&w, &fragment);
 	Assert(!w.overflow);
 	reply->len += (int) w.length;
-	return P2P_OK;
+
+	/* the rest of this reply, and the next reply to this PULL, continue here */
+	if (offset + length == whole)
+		*want->want =
+			(P2pPullWant) {.origin = log->origin, .after_seq = log->seq, .parts = log->parts};
+	else
+		*want->want = (P2pPullWant) {.origin = log->origin,
+									 .after_seq = log->span.first_seq - 1,
+									 .parts = log->span.part,
+									 .offset = offset + length};
 }
 
 /* Position the reader where the peer's log ends. Returns false if that place was trimmed. */

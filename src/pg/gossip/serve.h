@@ -31,11 +31,13 @@ P2pStatus rp_serve_gossip(RpNode *node, int peer, const P2pGossip *gossip, Strin
 /*
  * Produce one reply to a PULL request of the member in slot `peer`. Wait until a requested origin
  * has a new batch, or until the request's wait time is over. Then append a PULL_REPLY, ACKS or
- * ERROR message to `reply`, and advance *pull past the batches that were sent.
+ * ERROR message to `reply`, and advance *pull past the batches that were sent. If reply_bytes is
+ * less than max_bytes, and not 0, this can first send other replies to the client of this backend.
  *
  * Return true if the caller can call again for the next reply. Return false if this reply must be
- * the last one. That is so if the reply lacks some existing batches, or if it is empty although the
- * wait time is not over. The peer then sends a new request at its own pace.
+ * the last one. That is so if the reply lacks some existing batches and pull->continues is false,
+ * or if it is empty although the wait time is not over. The peer then sends a new request at its
+ * own pace.
  */
 bool rp_serve_pull(RpNode *node, int peer, P2pPull *pull, StringInfo reply);
 /* Close the log readers that this backend has kept open. */

@@ -16,7 +16,11 @@
 #include "node/status/protocol.h"
 #include "node/subjects/flow_state.h"
 #include "query/catalog.h"
+#include "support/monotonic.h"
 #include "support/settings.h"
+
+/* A link keeps breaking if a series has this many breaks. */
+#define MANY_BREAKS 3
 
 /* How long a fault of a member is reported. */
 #define RECENT_FAULT_US (USECS_PER_HOUR)
@@ -69,6 +73,30 @@ find_no_link(RpHealthRun *run, int slot)
 						.more = rp_because(rp_view_link_error(contact))});
 }
 
+/* Report a link that breaks again and again, although the member's server keeps running. */
+static void
+find_breaks(RpHealthRun *run, int slot)
+{
+	const RpMemberView *member = &run->view->members[slot];
+	const RpBreaks *worst = NULL;
+
+	for (int i = 0; i < RP_LINK_PURPOSES; i++)
+	{
+		const RpBreaks *breaks = &member->contact.breaks[i];
+
+		if (breaks->count >= MANY_BREAKS && breaks->incarnation == member->m.incarnation.id &&
+			rp_monotonic_us() - breaks->last_us < RP_BREAKS_END_US &&
+			(worst == NULL || breaks->count > worst->count))
+			worst = breaks;
+	}
+	if (worst != NULL)
+		rp_found(run, P2P_FOUND_LINK_BREAKS,
+				 (RpFacts) {.a = member->m.name,
+							.number1 = worst->count,
+							.since = rp_view_time(run->view, worst->first_us),
+							.more = rp_because(member->contact.link_error)});
+}
+
 /* Which members are unreachable, or do not follow the protocol? */
 void
 rp_check_members(RpHealthRun *run)
@@ -87,6 +115,7 @@ rp_check_members(RpHealthRun *run)
 			continue;
 		error = rp_view_link_error(&view->members[slot].contact);
 		find_fault(run, &view->members[slot]);
+		find_breaks(run, slot);
 		rp_password_find(run, slot);
 		if (rp_view_member_state(view, slot) == RP_STATE_UNREACHABLE)
 			rp_found(run, seen == 0 ? P2P_FOUND_NEVER_HEARD : P2P_FOUND_NO_CONTACT,

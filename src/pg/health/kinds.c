@@ -210,6 +210,11 @@ static const RpKind kinds[] = {
 		 "replp2p.set_node_dsn({'a'}, '...') on node {a}, with its new connection string. "
 		 "Otherwise repair the connection.",
 		 true},
+	[P2P_FOUND_LINK_BREAKS] =
+		{"members", WARN, "the link to node {a} keeps breaking: {1} times since {since}{more}",
+		 "Changes continue where they were interrupted, but arrive late. Check the network, and "
+		 "the timeouts of firewalls and proxies. See replp2p.stat_links.",
+		 true},
 	[P2P_FOUND_FAULT] =
 		{"members", WARN, "node {a} does not follow the protocol{more}",
 		 "See the server log of that node: its disk or its change logs may be damaged. "

@@ -246,6 +246,7 @@ put_lag(RpRow *row, const RpNodeView *view, int slot)
 	rp_row_int64(row, applying->changes_applied);
 	rp_row_int64(row, applying->conflicts);
 	rp_row_time(row, view->stats_reset);
+	rp_row_int64(row, contact->arrived_bytes);
 	rp_row_end(row);
 }
 
@@ -307,6 +308,8 @@ lag_state(const RpNodeView *view, int slot)
 	const RpMember *m = &view->members[slot].m;
 	const RpOriginProgress *progress = &view->members[slot].progress;
 	const RpOriginStatus *applying = &view->members[slot].applying;
+	const RpContact *contact = &view->members[slot].contact;
+	bool has_begun = progress->written_parts > 0 || contact->arrived_bytes > 0;
 
 	if (slot == RP_SELF)
 		return apply_state_name(RP_APPLY_IDLE);
@@ -315,7 +318,11 @@ lag_state(const RpNodeView *view, int slot)
 	if (progress->written_seq > progress->applied_seq)
 		return view->workers[RP_WORKER_APPLY].pid == 0 ? apply_state_name(RP_APPLY_ERROR)
 													   : apply_state_name(applying->state);
-	return can_be_supplied(view, slot) ? apply_state_name(applying->state) : "disconnected";
+	/* an origin can push its changes while this node has no link to it */
+	if (!can_be_supplied(view, slot) && !(has_begun && contact->wants_push))
+		return "disconnected";
+	return has_begun && applying->state == RP_APPLY_IDLE ? "receiving"
+														 : apply_state_name(applying->state);
 }
 
 /* Return the name of a state of apply, as the views show it. */
@@ -633,6 +640,7 @@ rp_stat_reset(PG_FUNCTION_ARGS)
 		contact->batches_received = 0;
 		contact->link_errors = 0;
 		contact->undelivered = 0;
+		memset(contact->breaks, 0, sizeof(contact->breaks));
 		LWLockRelease(&node->contacts->lock);
 		rp_flow_counters_reset(node->flow, slot);
 	}

@@ -12,6 +12,26 @@
 #include "node/shmem.h"
 #include "p2p_swim.h"
 
+/* The two links of the gossip worker to a member (gossip/peers.c). */
+typedef enum RpLinkPurpose
+{
+	RP_CONTROL_LINK,
+	RP_POLL_LINK,
+	RP_LINK_PURPOSES
+} RpLinkPurpose;
+
+/* A series of breaks ends when a link has not broken for this long. */
+#define RP_BREAKS_END_US (120 * INT64CONST(1000000))
+
+/* How often an open link has broken lately, while the member's server has kept running. */
+typedef struct RpBreaks
+{
+	int count;
+	int64 first_us;
+	int64 last_us;
+	uint64 incarnation; /* of the member */
+} RpBreaks;
+
 /*
  * What this node has heard from one member. The points in time whose names end in _us are
  * monotonic, and 0 means never.
@@ -25,13 +45,15 @@ typedef struct RpContact
 	int64 rtt_us;          /* smoothed round trip time; -1 = never measured */
 	int64 clock_offset_us; /* the member's clock minus our clock */
 	bool clock_known;
-	P2pVersions speaks; /* protocol versions in the last handshake; newest = 0: none yet */
-	int pull_source;    /* slot of the peer that we pull this origin from; -1 = none */
+	P2pVersions speaks;  /* protocol versions in the last handshake; newest = 0: none yet */
+	int pull_source;     /* slot of the peer that we pull this origin from; -1 = none */
+	int64 arrived_bytes; /* of this origin's next transaction, which is not complete here */
 	int64 bytes_received;
 	int64 batches_received;
 	int64 link_errors;
 	char link_error[RP_ERROR_TEXT_SIZE];
 	int64 link_error_us;
+	RpBreaks breaks[RP_LINK_PURPOSES];
 	int64 undelivered;              /* how often the member did not send batches it advertises */
 	char fault[RP_ERROR_TEXT_SIZE]; /* the member's last protocol violation */
 	TimestampTz fault_at;           /* 0 = never */
