@@ -304,3 +304,175 @@ link_copy_error(RpLink *link, char **error)
 {
 	*error = pstrdup(link->error[0] != '\0' ? link->error : "the connection is closed");
 }
+
+uint8
+rp_peer_session_protocol(const RpPeerSession *session)
+{
+	return session->link->session.protocol;
+}
+
+void
+rp_peer_call_set(const RpNode *node, int slot, RpPeerCall *call)
+{
+	Assert(LWLockHeldByMe(unconstify(LWLock *, &node->lock)));
+	*call = (RpPeerCall) {.id = node->members[slot].origin.id};
+	strlcpy(call->dsn, node->members[slot].dsn, sizeof(call->dsn));
+}
+
+/* A call for which calls_await() waits. */
+typedef struct Awaited
+{
+	RpPeerCall *call;
+	int number;    /* in the set of links; -1 before the first wait */
+	bool complete; /* the last part of its answer has arrived */
+} Awaited;
+
+/* Add the reply of a link to the answer of its call, or set the error. */
+static void
+part_take(Awaited *awaited, size_t max_length)
+{
+	RpPeerCall *call = awaited->call;
+	const StringInfoData *reply = &call->session->link->reply;
+	P2pReader r;
+
+	p2p_reader_init(&r, reply->data, (size_t) reply->len);
+	if (!part_open(&r, &awaited->complete, &call->error))
+		call->error = call->error != NULL ? call->error : pstrdup("It has sent an invalid reply.");
+	else if ((size_t) call->answer.len + p2p_reader_left(&r) > max_length)
+		call->error = pstrdup("Its answer is too long.");
+	else
+		appendBinaryStringInfo(&call->answer, reply->data + r.pos, (int) p2p_reader_left(&r));
+}
+
+/* Advance a call as far as possible without waiting. Return whether it has ended. */
+static bool
+call_step(Awaited *awaited, bool socket_ready, size_t max_length)
+{
+	RpPeerCall *call = awaited->call;
+	RpLink *link = call->session->link;
+	RpLinkEvent event = rp_link_step(link, socket_ready);
+
+	while (event == RP_LINK_REPLIED)
+	{
+		part_take(awaited, max_length);
+		if (call->error != NULL)
+			return true;
+		event = rp_link_step(link, false);
+	}
+	if (event == RP_LINK_FAILED)
+		link_copy_error(link, &call->error);
+	else if (event == RP_LINK_NOTHING && link->state == RP_LINK_READY && !awaited->complete)
+		call->error = pstrdup("The answer is incomplete.");
+	return call->error != NULL || link->state == RP_LINK_READY;
+}
+
+/* Wait until the link of each call is ready for a request. Close the sessions that fail. */
+static void
+calls_await(const List *calls, size_t max_length)
+{
+	RpLinkSet *links = rp_linkset_make();
+	Awaited *awaited = palloc_array(Awaited, list_length(calls));
+	int64 begun_us = rp_monotonic_us();
+	int n = list_length(calls);
+
+	for (int i = 0; i < n; i++)
+		awaited[i] = (Awaited) {list_nth(calls, i), -1, false};
+	for (;;)
+	{
+		long timeout_ms = INT_MAX;
+
+		for (int i = n - 1; i >= 0; i--)
+		{
+			bool ready = awaited[i].number >= 0 && rp_linkset_ready(links, awaited[i].number);
+
+			if (!call_step(&awaited[i], ready, max_length))
+				continue;
+			awaited[i].call->waited_us = rp_monotonic_us() - begun_us;
+			awaited[i] = awaited[--n];
+		}
+		if (n == 0)
+			break;
+		rp_linkset_begin(links);
+		for (int i = 0; i < n; i++)
+		{
+			RpLink *link = awaited[i].call->session->link;
+			long left_ms = rp_link_timeout(link, rp_monotonic_us());
+
+			awaited[i].number = rp_linkset_add(links, link);
+			timeout_ms = left_ms < 0 ? timeout_ms : Min(timeout_ms, left_ms);
+		}
+		rp_linkset_wait(links, timeout_ms);
+		CHECK_FOR_INTERRUPTS();
+	}
+	rp_linkset_free(links);
+	pfree(awaited);
+	for (int i = 0; i < list_length(calls); i++)
+	{
+		RpPeerCall *call = list_nth(calls, i);
+
+		if (call->error != NULL)
+			rp_peers_close(list_make1(call));
+	}
+}
+
+void
+rp_peers_open(const List *calls, const RpIdentity *me, const char *application_name)
+{
+	List *opening = NIL;
+	const ListCell *cell;
+
+	rp_crypto_required();
+	foreach(cell, calls)
+	{
+		RpPeerCall *call = lfirst(cell);
+		RpLinkTarget target = {me, me->group, call->id, call->dsn, application_name};
+
+		if (call->session != NULL)
+			continue;
+		call->error = NULL;
+		call->session = palloc0_object(RpPeerSession);
+		call->session->link = rp_link_make(&target);
+		call->session->links = rp_linkset_make();
+		opening = lappend(opening, call);
+	}
+	if (opening != NIL)
+		calls_await(opening, 0);
+	list_free(opening);
+}
+
+void
+rp_peers_collect(const List *calls, int64 timeout_ms, size_t max_length)
+{
+	List *asked = NIL;
+	const ListCell *cell;
+
+	foreach(cell, calls)
+	{
+		RpPeerCall *call = lfirst(cell);
+
+		if (call->session == NULL)
+			continue;
+		Assert(call->session->link->state == RP_LINK_BUSY);
+		call->error = NULL;
+		initStringInfo(&call->answer);
+		rp_peer_session_timeout_set(call->session, timeout_ms);
+		asked = lappend(asked, call);
+	}
+	calls_await(asked, max_length);
+	list_free(asked);
+}
+
+void
+rp_peers_close(const List *calls)
+{
+	const ListCell *cell;
+
+	foreach(cell, calls)
+	{
+		RpPeerCall *call = lfirst(cell);
+
+		if (call->session != NULL)
+			rp_peer_close(call->session);
+		call->session = NULL;
+	}
+}

@@ -9,6 +9,7 @@
 #include "postgres.h"
 
 #include "lib/stringinfo.h"
+#include "nodes/pg_list.h"
 #include "utils/guc.h"
 
 #include "p2p_buf.h"
@@ -102,5 +103,34 @@ char *rp_peer_answer_value(P2pReader *r);
 
 /* Close the session's connection, and free the session. */
 void rp_peer_close(RpPeerSession *session);
+
+/* Return the protocol version of an open session (core/p2p_version.h). */
+uint8 rp_peer_session_protocol(const RpPeerSession *session);
+
+/*
+ * One of several members that are asked at once: call rp_peers_open(), rp_peer_session_ask() for
+ * each open session, and rp_peers_collect(). Each step takes as long as its slowest member.
+ */
+typedef struct RpPeerCall
+{
+	P2pId id;
+	char dsn[P2P_DSN_SIZE];
+	RpPeerSession *session; /* NULL: not opened yet, or closed after a failure */
+	char *error;            /* why the last step has failed; NULL if it has succeeded */
+	StringInfoData answer;  /* the last answer, unless `error` is set */
+	int64 waited_us;        /* how long this member took for the last step */
+} RpPeerCall;
+
+/* Initialize *call for the member in `slot`. The caller holds node->lock. */
+void rp_peer_call_set(const RpNode *node, int slot, RpPeerCall *call);
+/* Open a session like rp_peer_open() for each RpPeerCall of a list that has none. */
+void rp_peers_open(const List *calls, const RpIdentity *me, const char *application_name);
+/*
+ * Collect the whole answer of each RpPeerCall that has a session, in CurrentMemoryContext. A member
+ * fails after timeout_ms without progress, or if its answer has more than max_length bytes.
+ */
+void rp_peers_collect(const List *calls, int64 timeout_ms, size_t max_length);
+/* Close the sessions of a list of RpPeerCall. */
+void rp_peers_close(const List *calls);
 
 #endif /* RP_PEER_CALL_H */
