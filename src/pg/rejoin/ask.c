@@ -5,7 +5,7 @@
  * The database asks all members whether they find the node silent, in the order of their ids. One
  * member that still hears another server ends the round. Without an operator, a majority of the
  * other members must agree. Then it asks one of these for an invite. join/admission/successor.c
- * answers.
+ * answers. Only the connections are opened at once, since they take most of the round trips.
  *
  * Key and members come from the database, because a standby has no current files, and so no
  * workers.
@@ -53,9 +53,8 @@
 
 typedef struct Member
 {
-	P2pId id;
+	RpPeerCall call;
 	char name[NAMEDATALEN];
-	char dsn[P2P_DSN_SIZE];
 	bool is_sponsor; /* of a join that is not complete, after an earlier rejoin() */
 	int answer;
 	const char *reason; /* NULL if it agrees, or was not asked */
@@ -102,15 +101,33 @@ rp_asking_begin(RpNode *node, bool is_automatic)
 	asking->n = Min(asking->n, RP_MAX_MEMBERS);
 	for (int i = 0; i < asking->n; i++)
 	{
-		rp_column_bytes(i, 1, &asking->members[i].id, P2P_ID_SIZE);
+		rp_column_bytes(i, 1, &asking->members[i].call.id, P2P_ID_SIZE);
 		rp_column_name(i, 2, asking->members[i].name);
-		rp_column_text(i, 3, asking->members[i].dsn, P2P_DSN_SIZE);
+		rp_column_text(i, 3, asking->members[i].call.dsn, P2P_DSN_SIZE);
 		asking->members[i].is_sponsor = DatumGetBool(rp_column(i, 4));
-		if (p2p_id_compare(&asking->members[i].id, &leader) == 0)
+		if (p2p_id_compare(&asking->members[i].call.id, &leader) == 0)
 			asking->first_sponsor = i + 1;
 	}
 	rp_catalog_close(&catalog);
 	return asking;
+}
+
+/* Connect to n members at once. Returns their calls, for rp_peers_close(). */
+static List *
+members_connect(RpAsking *asking, Member *members, int n)
+{
+	List *calls = NIL;
+
+	for (int i = 0; i < n; i++)
+	{
+		members[i].call.session = NULL;
+		if (rp_peer_is_blocked(members[i].name))
+			members[i].call.error = pstrdup("this link is cut by replp2p.unreachable_peers");
+		else
+			calls = lappend(calls, &members[i].call);
+	}
+	rp_peers_open(calls, &asking->me, "replp2p");
+	return calls;
 }
 
 /*
@@ -120,11 +137,8 @@ rp_asking_begin(RpNode *node, bool is_automatic)
 static void
 member_ask(RpAsking *asking, Member *member, bool only_asks)
 {
-	char *error = pstrdup("this link is cut by replp2p.unreachable_peers");
-	RpPeerSession *session = rp_peer_is_blocked(member->name)
-								 ? NULL
-								 : rp_peer_open(member->dsn, &asking->me, &asking->me.group,
-												&member->id, "replp2p", &error);
+	char *error = member->call.error;
+	RpPeerSession *session = member->call.session;
 	StringInfo reply = makeStringInfo();
 	char *text = palloc(P2P_TEXT_SIZE);
 	uint8 request[P2P_REJOIN_SIZE];
@@ -149,7 +163,7 @@ member_ask(RpAsking *asking, Member *member, bool only_asks)
 		!only_asks)
 		member->answer = AGREES;
 	member->reason = member->answer == AGREES ? NULL : error;
-	rp_peer_close(session);
+	rp_peers_close(list_make1(&member->call));
 	p2p_reader_init(&r, reply->data, (size_t) reply->len);
 	if (p2p_get_u8(&r) == P2P_MSG_ERROR && p2p_get_error(&r, &code, text) == P2P_OK)
 	{
@@ -179,6 +193,9 @@ is_vetoed(const RpAsking *asking)
 const char *
 rp_asking_restored(RpAsking *asking)
 {
+	List *calls = members_connect(asking, asking->members, asking->n);
+	const char *restored = NULL;
+
 	for (int i = 0; i < asking->n; i++)
 	{
 		asking->members[i].answer = SILENT;
@@ -188,10 +205,15 @@ rp_asking_restored(RpAsking *asking)
 	{
 		member_ask(asking, &asking->members[i], true);
 		if (asking->members[i].answer == P2P_ERROR_RESTORED)
-			return asking->members[i].name;
+		{
+			restored = asking->members[i].name;
+			break;
+		}
 	}
-	RP_CRASH_POINT("rejoin_has_asked");
-	return NULL;
+	rp_peers_close(calls);
+	if (restored == NULL)
+		RP_CRASH_POINT("rejoin_has_asked");
+	return restored;
 }
 
 const char *
@@ -229,13 +251,14 @@ invite_request(RpAsking *asking, Member *member, char *invite)
 	P2pInvite *draft = rp_secret_alloc(sizeof(P2pInvite));
 
 	draft->group = asking->me.group;
-	draft->sponsor = member->id;
-	strlcpy(draft->dsn, member->dsn, sizeof(draft->dsn));
+	draft->sponsor = member->call.id;
+	strlcpy(draft->dsn, member->call.dsn, sizeof(draft->dsn));
 	rp_random(draft->secret, sizeof(draft->secret));
 	p2p_hash(draft->secret, sizeof(draft->secret), NULL, 0, asking->request.secret_hash);
 	if (p2p_invite_to_text(draft, invite, P2P_INVITE_TEXT_SIZE) != P2P_OK)
 		elog(ERROR, "an invite does not fit");
 	rp_file_write(InvalidOid, rp_invite_file(), invite, strlen(invite));
+	(void) members_connect(asking, member, 1);
 	member_ask(asking, member, false);
 	if (member->answer != AGREES)
 		rp_file_remove(InvalidOid, rp_invite_file());
