@@ -11,6 +11,7 @@
  */
 #include "postgres_fe.h"
 
+#include "at_once.h"
 #include "commands.h"
 #include "files.h"
 #include "output.h"
@@ -104,22 +105,42 @@ name_require(const MemberSession *member, const char *name)
 			 "node \"%s\" has no setting \"%s\"", member->name, name);
 }
 
+/* The settings of all members, for config_show(). */
+typedef struct Survey
+{
+	const MemberSession *members;
+	const char *name;
+	const char **values; /* for each member: the result of values_sql, or NULL */
+} Survey;
+
+static void
+values_read(int i, void *arg)
+{
+	Survey *survey = arg;
+	const MemberSession *member = &survey->members[i];
+
+	if (member->session != NULL)
+		survey->values[i] =
+			sql_value(member->session, values_sql, ARGS(survey->name, member->name));
+}
+
 static int
 config_show(Session *node, const char *name)
 {
 	const MemberSession *members = member_sessions_open(node, false);
+	int n = member_sessions_count(members);
+	Survey survey = {members, name, pg_malloc0(n * sizeof(char *))};
 	StringInfo all = makeStringInfo();
 	int status = EXIT_SUCCESS;
 	const char *settings;
 
 	if (name != NULL)
 		name_require(members, name);
+	at_once(n, values_read, &survey);
 	appendStringInfoString(all, "[[]");
 	for (const MemberSession *member = members; member->name != NULL; member++)
 	{
-		const char *values = member->session != NULL
-								 ? sql_value(member->session, values_sql, ARGS(name, member->name))
-								 : NULL;
+		const char *values = survey.values[member - members];
 
 		appendStringInfo(all, ",%s", values != NULL ? values : "[]");
 		if (member->session != NULL)

@@ -9,13 +9,13 @@
  */
 #include "postgres_fe.h"
 
-#include <pthread.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/hashfn.h"
 #include "common/string.h"
 
+#include "at_once.h"
 #include "commands.h"
 #include "files.h"
 #include "group.h"
@@ -164,13 +164,13 @@ group_dsn(const Group *group)
 	return group->contacts[0].reader.dsn;
 }
 
-static void *
-contact_ask(void *arg)
+static void
+contact_ask(int i, void *group)
 {
-	Contact *contact = arg;
+	Contact *contact = &((Group *) group)->contacts[i];
 
-	contact->report = reader_query(&contact->reader, report_sql, NO_ARGS);
-	return NULL;
+	if (contact->report == NULL)
+		contact->report = reader_query(&contact->reader, report_sql, NO_ARGS);
 }
 
 /* Return how well a contact is suited as the guide; 0 if it has not answered as a node. */
@@ -188,18 +188,7 @@ contact_rank(const Contact *contact)
 static void
 contacts_ask(Group *group)
 {
-	pthread_t threads[MAX_CONTACTS];
-	int nthreads = 0;
-
-	for (int i = 0; i < group->n; i++)
-	{
-		if (group->contacts[i].report == NULL &&
-			(errno =
-				 pthread_create(&threads[nthreads++], NULL, contact_ask, &group->contacts[i])) != 0)
-			fail(NULL, "could not create a thread: %m");
-	}
-	while (nthreads > 0)
-		pthread_join(threads[--nthreads], NULL);
+	at_once(group->n, contact_ask, group);
 	group->guide = &group->contacts[0];
 	for (int i = 1; i < group->n; i++)
 	{

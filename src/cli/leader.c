@@ -86,20 +86,14 @@ servers_open(Session *node, const char *name)
 	Server *servers = pg_malloc0((PQntuples(members) + 1) * sizeof(Server));
 	int n = 0;
 
-	for (int i = 0; i < PQntuples(members); i++)
+	for (const MemberSession *member = member_sessions_of(node, members, false);
+		 member->name != NULL; member++)
 	{
-		Session *member =
-			PQgetvalue(members, i, 3)[0] == 't'
-				? node
-				: session_try(dsn_for_member(node->dsn, PQgetvalue(members, i, 2)), true);
-		const char *id = session_is_open(member) ? node_column(member, "node_id") : NULL;
-
-		if (id != NULL && strcmp(id, PQgetvalue(members, i, 1)) == 0)
-			servers[n++].session = member;
+		if (member->session != NULL)
+			servers[n++].session = member->session;
 		else
 		{
-			pg_log_warning("could not log in to node \"%s\", to check its settings",
-						   text_clean(PQgetvalue(members, i, 0)));
+			pg_log_warning("could not log in to node \"%s\", to check its settings", member->name);
 			if (name == NULL)
 				pg_log_warning_hint("Run this command again on that node.");
 		}

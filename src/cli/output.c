@@ -10,6 +10,7 @@
 
 #include "fe_utils/print.h"
 
+#include "at_once.h"
 #include "commands.h"
 #include "hints.h"
 #include "output.h"
@@ -67,9 +68,10 @@ fail(const char *hint, const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(message, sizeof(message), format, arguments);
 	va_end(arguments);
+	failure_begin();
 	part_print(PG_LOG_ERROR, PG_LOG_PRIMARY, message);
 	part_print(PG_LOG_ERROR, PG_LOG_HINT, hint);
-	exit(failure_status);
+	failure_end(failure_status);
 }
 
 void

@@ -297,19 +297,19 @@ peers_can_connect(Session *node, Session *via, const char *dsn)
 											 "SELECT node_name, dsn, self FROM replp2p.stat_members"
 											 " WHERE state = 'active' ORDER BY 1",
 											 NO_ARGS);
+	Session **sessions = members_try(via, members, false);
 	bool can_connect = true;
 
 	link_try(&self, &self, true);
 	dump_try(&self);
 	for (int i = 0; i < PQntuples(members); i++)
 	{
-		End member = {via, PQgetvalue(members, i, 0), PQgetvalue(members, i, 1), makeStringInfo()};
+		End member = {sessions[i], PQgetvalue(members, i, 0), PQgetvalue(members, i, 1),
+					  makeStringInfo()};
 		bool is_via = PQgetvalue(members, i, 2)[0] == 't';
 
 		if (is_via)
 			dump_try(&member);
-		else
-			member.session = session_try(dsn_for_member(via->dsn, member.dsn), false);
 		link_try(&self, &member, is_via);
 		if (session_is_open(member.session))
 			link_try(&member, &self, is_via);

@@ -11,6 +11,7 @@
  */
 #include "postgres_fe.h"
 
+#include "at_once.h"
 #include "commands.h"
 #include "output.h"
 #include "password.h"
@@ -64,24 +65,51 @@ file_try(const MemberSession *member, const char *role)
 		password_file_write(member->session, role, old);
 }
 
-/* Let a member connect again to those with which it has a link. Returns whether that works. */
-static bool
-links_try(const MemberSession *from, const MemberSession *members)
+/* New connections between all members that have a link. */
+typedef struct Trials
 {
+	const MemberSession *members;
+	int n;
+	const char **faults; /* at from * n + to: why that connection has failed, or NULL */
+} Trials;
+
+/* Let a member connect again. Each begins with another target, which spreads the connections. */
+static void
+member_links_try(int from, void *arg)
+{
+	Trials *trials = arg;
+	Session *session = trials->members[from].session;
+
+	for (int i = 1; i < trials->n && session != NULL; i++)
+	{
+		int to = (from + i) % trials->n;
+		const MemberSession *target = &trials->members[to];
+
+		if (target->session != NULL &&
+			sql_value(session,
+					  "SELECT 1 FROM replp2p.stat_links WHERE node_name = $1 AND connected",
+					  ARGS(target->name)) != NULL)
+			trials->faults[from * trials->n + to] =
+				sql_value(session, PEER_DSN_FAULT_SQL, ARGS(target->dsn));
+	}
+}
+
+/* Let all members connect again to those with which they have a link. Returns whether that works.
+ */
+static bool
+links_try(const MemberSession *members)
+{
+	int n = member_sessions_count(members);
+	Trials trials = {members, n, pg_malloc0(sizeof(char *) * n * n)};
 	bool all = true;
 
-	for (const MemberSession *to = members; to->name != NULL; to++)
+	at_once(n, member_links_try, &trials);
+	for (int i = 0; i < n * n; i++)
 	{
-		const char *fault;
-
-		if (to->session == NULL ||
-			sql_value(from->session,
-					  "SELECT 1 FROM replp2p.stat_links WHERE node_name = $1 AND connected",
-					  ARGS(to->name)) == NULL ||
-			(fault = sql_value(from->session, PEER_DSN_FAULT_SQL, ARGS(to->dsn))) == NULL)
+		if (trials.faults[i] == NULL)
 			continue;
-		pg_log_warning("node \"%s\" cannot connect to node \"%s\": %s", from->name, to->name,
-					   text_clean(fault));
+		pg_log_warning("node \"%s\" cannot connect to node \"%s\": %s", members[i / n].name,
+					   members[i % n].name, text_clean(trials.faults[i]));
 		pg_log_warning_hint("Remove other lines for the role from its password file.");
 		all = false;
 	}
@@ -138,11 +166,10 @@ command_rotate_password(void)
 					"until you repeat this command");
 	for (member = members; member->name != NULL; member++)
 	{
-		if (member->session == NULL)
-			continue;
-		standbys_warn(member);
-		is_complete &= links_try(member, members);
+		if (member->session != NULL)
+			standbys_warn(member);
 	}
+	is_complete &= links_try(members);
 	if (!is_complete)
 		action_await(node, name, "changed in part");
 	if (options.json)

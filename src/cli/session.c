@@ -10,6 +10,7 @@
 
 #include "common/string.h"
 
+#include "at_once.h"
 #include "commands.h"
 #include "output.h"
 #include "session.h"
@@ -305,13 +306,100 @@ library_is_loaded(Session *session)
 					 NO_ARGS) != NULL;
 }
 
+static bool
+is_member(Session *session, const char *id)
+{
+	const char *found = session_is_open(session) ? node_column(session, "node_id") : NULL;
+
+	return found != NULL && strcmp(found, id) == 0;
+}
+
 Session *
 member_open(const Session *known, const char *dsn, const char *id)
 {
 	Session *member = session_try(dsn_for_member(known->dsn, dsn), true);
-	const char *found = session_is_open(member) ? node_column(member, "node_id") : NULL;
 
-	return found != NULL && strcmp(found, id) == 0 ? member : NULL;
+	return is_member(member, id) ? member : NULL;
+}
+
+/* The logins to the members that a query has returned. */
+typedef struct Logins
+{
+	Session *known;
+	const PGresult *rows;
+	Session **sessions;
+	bool needs_superuser;
+} Logins;
+
+/* Return a value of a row, or "" if there is no such column. */
+static const char *
+login_value(const Logins *logins, int i, const char *column)
+{
+	int number = PQfnumber(logins->rows, column);
+
+	return number < 0 ? "" : PQgetvalue(logins->rows, i, number);
+}
+
+static Session *
+login_try(const Logins *logins, int i, bool may_prompt)
+{
+	if (login_value(logins, i, "self")[0] == 't')
+		return logins->known;
+	return session_try(dsn_for_member(logins->known->dsn, login_value(logins, i, "dsn")),
+					   may_prompt);
+}
+
+static void
+login_run(int i, void *arg)
+{
+	Logins *logins = arg;
+
+	logins->sessions[i] = login_try(logins, i, false);
+}
+
+/* The prompts come afterwards, in the order of the rows. */
+Session **
+members_try(Session *known, const PGresult *rows, bool may_prompt)
+{
+	Logins logins = {known, rows, pg_malloc0(PQntuples(rows) * sizeof(Session *))};
+	bool prompts = may_prompt && !options.no_password;
+
+	if (!prompts || !options.password)
+		at_once(PQntuples(rows), login_run, &logins);
+	for (int i = 0; prompts && i < PQntuples(rows); i++)
+	{
+		const Session *tried = logins.sessions[i];
+
+		if (tried == NULL || (!session_is_open(tried) && PQconnectionNeedsPassword(tried->conn)))
+			logins.sessions[i] = login_try(&logins, i, true);
+	}
+	return logins.sessions;
+}
+
+/* Forget a session that has not reached its member. */
+static void
+login_check(int i, void *arg)
+{
+	Logins *logins = arg;
+	Session *session = logins->sessions[i];
+
+	if (session != logins->known && !is_member(session, login_value(logins, i, "node_id")))
+		logins->sessions[i] = NULL;
+	else if (logins->needs_superuser)
+		(void) superuser_require(session);
+}
+
+MemberSession *
+member_sessions_of(Session *node, const PGresult *rows, bool needs_superuser)
+{
+	Logins logins = {node, rows, members_try(node, rows, true), needs_superuser};
+	MemberSession *members = pg_malloc0((PQntuples(rows) + 1) * sizeof(MemberSession));
+
+	at_once(PQntuples(rows), login_check, &logins);
+	for (int i = 0; i < PQntuples(rows); i++)
+		members[i] = (MemberSession) {text_clean(login_value(&logins, i, "node_name")),
+									  login_value(&logins, i, "dsn"), logins.sessions[i]};
+	return members;
 }
 
 MemberSession *
@@ -321,20 +409,18 @@ member_sessions_open(Session *node, bool needs_superuser)
 									"SELECT node_name, node_id, dsn, self FROM replp2p.stat_members"
 									" WHERE state NOT IN ('left', 'evicted') ORDER BY NOT self, 1",
 									NO_ARGS);
-	MemberSession *members = pg_malloc0((PQntuples(rows) + 1) * sizeof(MemberSession));
 
-	for (int i = 0; i < PQntuples(rows); i++)
-	{
-		const char *dsn = PQgetvalue(rows, i, 2);
-		Session *session = PQgetvalue(rows, i, 3)[0] == 't'
-							   ? node
-							   : member_open(node, dsn, PQgetvalue(rows, i, 1));
+	return member_sessions_of(node, rows, needs_superuser);
+}
 
-		if (session != NULL && needs_superuser)
-			(void) superuser_require(session);
-		members[i] = (MemberSession) {text_clean(PQgetvalue(rows, i, 0)), dsn, session};
-	}
-	return members;
+int
+member_sessions_count(const MemberSession *members)
+{
+	int n = 0;
+
+	while (members[n].name != NULL)
+		n++;
+	return n;
 }
 
 const char *
@@ -433,7 +519,8 @@ sql_try(Session *session, const char *sql, Args args)
 	PGresult *further;
 	char error[256];
 
-	is_in_statement = true;
+	if (!is_at_once())
+		is_in_statement = true;
 	if (!PQsendQueryParams(session->conn, sql, args.n, NULL, args.values, NULL, NULL, 0))
 		fail(NULL, "%s", PQerrorMessage(session->conn));
 	while (!result_await(session->conn, PROGRESS_MS))
@@ -446,7 +533,8 @@ sql_try(Session *session, const char *sql, Args args)
 	result = PQgetResult(session->conn);
 	while ((further = PQgetResult(session->conn)) != NULL)
 		PQclear(further);
-	is_in_statement = false;
+	if (!is_at_once())
+		is_in_statement = false;
 	PQfinish(reader.conn);
 	if (is_interrupted)
 		interrupt_exit();
@@ -462,6 +550,7 @@ result_require(PGresult *result)
 
 	if (result_is_ok(result))
 		return result;
+	failure_begin();
 	message_print(PG_LOG_ERROR, result);
 	if (strcmp(state, SQLSTATE_INSUFFICIENT_PRIVILEGE) == 0 &&
 		PQresultErrorField(result, PG_DIAG_MESSAGE_HINT) == NULL)
@@ -470,7 +559,7 @@ result_require(PGresult *result)
 	else if (state[0] == '\0' || strncmp(state, SQLSTATE_SHUTDOWN, strlen(SQLSTATE_SHUTDOWN)) == 0)
 		pg_log_error_hint(
 			"Run the command again when the server is back, or the leader has changed.");
-	exit(failure_status);
+	failure_end(failure_status);
 }
 
 PGresult *

@@ -58,6 +58,14 @@ Session *superuser_require(Session *session);
 Session *member_open(const Session *known, const char *dsn, const char *id);
 /* Connect to all members, with this node first. needs_superuser: exit unless the role is one. */
 MemberSession *member_sessions_open(Session *node, bool needs_superuser);
+/* Likewise for rows with the columns node_name, node_id, dsn and self. */
+MemberSession *member_sessions_of(Session *node, const PGresult *rows, bool needs_superuser);
+int member_sessions_count(const MemberSession *members);
+/*
+ * Call session_try() at once for the column dsn of all rows, as the user of a known session.
+ * Returns a session for each row. That is `known` itself if the row has a column self that is true.
+ */
+Session **members_try(Session *known, const PGresult *rows, bool may_prompt);
 bool session_is_standby(Session *session);
 /* Return whether the server has preloaded replp2p. */
 bool library_is_loaded(Session *session);

@@ -153,6 +153,7 @@ feeds_find(Session *node, const Session *via)
 {
 	Session *sponsor;
 	const PGresult *others;
+	Session **members;
 	Feed *list;
 
 	if (!replicates_logically(node))
@@ -163,9 +164,10 @@ feeds_find(Session *node, const Session *via)
 					  "SELECT node_name, dsn FROM replp2p.stat_members"
 					  " WHERE state NOT IN ('left', 'evicted') AND NOT self AND node_name <> $1",
 					  ARGS(options.name));
+	members = members_try(sponsor, others, false);
 	for (int i = 0; i < PQntuples(others); i++)
 	{
-		Session *member = session_try(dsn_for_member(via->dsn, PQgetvalue(others, i, 1)), false);
+		Session *member = members[i];
 
 		if (session_is_open(member))
 			list = feeds_add(feeds_add(list, member, node), node, member);

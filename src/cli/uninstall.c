@@ -49,11 +49,10 @@ session_prepare(Session *node)
 	sql_rows(node, "SET synchronous_commit = local", NO_ARGS);
 }
 
-/* Connect to a member. Another node can have its address by now. */
+/* Keep a session if it has reached the member. Another node can have its address by now. */
 static void
-member_connect(Member *member, Session *node, const char *dsn)
+member_connect(Member *member, Session *session)
 {
-	Session *session = session_try(dsn_for_member(node->dsn, dsn), true);
 	const char *id;
 
 	if (!session_is_open(session))
@@ -85,6 +84,7 @@ members_open(Session *node, bool runs)
 					   "   AND (status = 'admitted' OR position > m.position))) ORDER BY 1",
 					   ARGS(options.all ? "true" : "false"));
 	Member *members = pg_malloc0((PQntuples(rows) + 1) * sizeof(Member));
+	Session **sessions = members_try(node, rows, true);
 
 	for (int i = 0; i < PQntuples(rows); i++)
 	{
@@ -92,7 +92,7 @@ members_open(Session *node, bool runs)
 
 		*member = (Member) {text_clean(PQgetvalue(rows, i, 0)), PQgetvalue(rows, i, 1),
 							PQgetvalue(rows, i, 3)[0] == 't' ? RUNNING : FORMER};
-		member_connect(member, node, PQgetvalue(rows, i, 2));
+		member_connect(member, sessions[i]);
 		if (member->presence == RUNNING && runs && is_lost(member, node))
 			member->presence = LOST;
 	}
@@ -381,7 +381,8 @@ positions_collect(Session *node, const Member *members, bool runs)
 				   .session = runs ? node : NULL};
 
 	if (self.id != NULL && !runs)
-		member_connect(&self, node, stored_column(node, "dsn"));
+		member_connect(&self,
+					   session_try(dsn_for_member(node->dsn, stored_column(node, "dsn")), true));
 	if (self.session != NULL)
 		positions_note(self.session);
 	for (const Member *member = members; member->name != NULL; member++)
