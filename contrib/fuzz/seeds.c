@@ -345,7 +345,9 @@ seed_requests(void)
 								 .piece = {true, {0}, 9, bytes, bytes, 4, 5},
 								 .keys = bytes,
 								 .nkeys = 2,
-								 .places = bytes};
+								 .places = bytes,
+								 .names = (const uint8_t *) "\1s\1t",
+								 .names_length = 4};
 	static P2pFetch fetch = {.step = P2P_FETCH_QUERY,
 							 .snapshot = 1,
 							 .cursor = 2,
@@ -361,7 +363,7 @@ seed_requests(void)
 	P2pWriter w = start();
 
 	fill_vector(&compare.covers, 2);
-	for (compare.what = P2P_COMPARE_SUMS; compare.what <= P2P_COMPARE_PROFILE; compare.what++)
+	for (compare.what = P2P_COMPARE_SUMS; compare.what <= P2P_COMPARE_DIGESTS; compare.what++)
 	{
 		p2p_put_compare(&w, &compare);
 		put_message(&w);

@@ -5,6 +5,10 @@
 #include "p2p_compare.h"
 
 #include "p2p_message.h"
+#include "p2p_mix.h"
+
+_Static_assert(P2P_COMPARE_MAX_NAMES <= P2P_COMPARE_MAX_KEYS * P2P_COMPARE_KEY_SIZE,
+			   "the names must fit in place of the keys");
 
 static void
 piece_put(P2pWriter *w, const P2pPiece *piece)
@@ -54,11 +58,30 @@ p2p_put_compare(P2pWriter *w, const P2pCompare *compare)
 	p2p_put_u8(w, compare->has_since);
 	p2p_put_vector(w, &compare->since);
 	p2p_put_bytes(w, compare->ranges, sizeof(compare->ranges));
-	p2p_put_block(w, compare->keys, (size_t) compare->nkeys * P2P_COMPARE_KEY_SIZE);
+	if (compare->what == P2P_COMPARE_DIGESTS)
+		p2p_put_block(w, compare->names, compare->names_length);
+	else
+		p2p_put_block(w, compare->keys, (size_t) compare->nkeys * P2P_COMPARE_KEY_SIZE);
 	p2p_put_block(w, compare->places,
 				  compare->what == P2P_COMPARE_FETCH
 					  ? (size_t) compare->nkeys * P2P_COMPARE_PLACE_SIZE
 					  : 0);
+}
+
+/* Read and check the names of a request for DIGESTS. */
+static void
+names_get(P2pReader *r, P2pCompare *compare)
+{
+	char name[sizeof(compare->table)];
+	P2pReader each;
+	int n = 0;
+
+	compare->names = p2p_get_block(r, P2P_COMPARE_MAX_NAMES, &compare->names_length);
+	p2p_reader_init(&each, compare->names, r->bad ? 0 : compare->names_length);
+	for (; !each.bad && p2p_reader_left(&each) > 0; n++)
+		p2p_get_text(&each, name, sizeof(name));
+	if (each.bad || n % 2 != 0 || n > 2 * P2P_COMPARE_MAX_TABLES)
+		p2p_reader_fail(r);
 }
 
 P2pStatus
@@ -66,7 +89,7 @@ p2p_get_compare(P2pReader *r, P2pCompare *compare)
 {
 	uint8_t what = p2p_get_u8(r);
 	uint8_t has_since;
-	size_t length;
+	size_t length = 0;
 	size_t places;
 
 	p2p_get_raw(r, compare->seed, sizeof(compare->seed));
@@ -77,11 +100,16 @@ p2p_get_compare(P2pReader *r, P2pCompare *compare)
 	has_since = p2p_get_u8(r);
 	p2p_get_vector(r, &compare->since);
 	p2p_get_raw(r, compare->ranges, sizeof(compare->ranges));
-	compare->keys = p2p_get_block(r, P2P_COMPARE_MAX_KEYS * P2P_COMPARE_KEY_SIZE, &length);
+	compare->keys = compare->names = NULL;
+	compare->names_length = 0;
+	if (what == P2P_COMPARE_DIGESTS)
+		names_get(r, compare);
+	else
+		compare->keys = p2p_get_block(r, P2P_COMPARE_MAX_KEYS * P2P_COMPARE_KEY_SIZE, &length);
 	compare->places = p2p_get_block(r, P2P_COMPARE_MAX_KEYS * P2P_COMPARE_PLACE_SIZE, &places);
 	if (r->bad || p2p_reader_left(r) > 0 || has_since > 1 || length % P2P_COMPARE_KEY_SIZE != 0)
 		return P2P_CORRUPT;
-	if (what < P2P_COMPARE_SUMS || what > P2P_COMPARE_PROFILE)
+	if (what < P2P_COMPARE_SUMS || what > P2P_COMPARE_DIGESTS)
 		return P2P_BAD_VERSION;
 	if (places !=
 		(what == P2P_COMPARE_FETCH ? length / P2P_COMPARE_KEY_SIZE * P2P_COMPARE_PLACE_SIZE : 0))
@@ -90,6 +118,26 @@ p2p_get_compare(P2pReader *r, P2pCompare *compare)
 	compare->has_since = has_since == 1;
 	compare->nkeys = (uint32_t) (length / P2P_COMPARE_KEY_SIZE);
 	return P2P_OK;
+}
+
+bool
+p2p_compare_name_next(P2pReader *names, P2pCompare *table)
+{
+	if (p2p_reader_left(names) == 0)
+		return false;
+	p2p_get_text(names, table->schema, sizeof(table->schema));
+	p2p_get_text(names, table->table, sizeof(table->table));
+	return !names->bad;
+}
+
+uint64_t
+p2p_compare_digest(const uint64_t sums[P2P_COMPARE_RANGES])
+{
+	uint64_t digest = 0;
+
+	for (uint64_t i = 0; i < P2P_COMPARE_RANGES; i++)
+		digest = p2p_mix(digest + i) ^ sums[i];
+	return digest != P2P_NO_DIGEST ? digest : ~digest;
 }
 
 uint32_t

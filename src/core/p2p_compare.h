@@ -33,6 +33,10 @@
  *	  ROLE		  no vector; which members have the role that `table` names. `keys` has the ids of
  *				  the members that are asked already (pg/schema/roles/ask_members.c)
  *	  PROFILE	  like ENVIRONMENT, for all else that a client can notice of the server
+ *	  OWN_ROLE	  like ROLE, but the node answers only for itself
+ *	  DIGESTS	  no vector; for each table a u64: the digest of the SUMS of the whole table, or
+ *				  P2P_NO_DIGEST. In place of `keys`, the request has text schema and text table for
+ *				  each table (pg/compare/digests.c)
  *
  * A place is the location of a row on the answering node, and lets that node find the row again
  * quickly. The lowest 16 bits are 0 for a displaced row. The rest has no meaning on any other node.
@@ -56,7 +60,10 @@ typedef enum P2pCompareWhat
 	P2P_COMPARE_SCHEMA = 5,
 	P2P_COMPARE_ENVIRONMENT = 6,
 	P2P_COMPARE_ROLE = 7,
-	P2P_COMPARE_PROFILE = 8
+	P2P_COMPARE_PROFILE = 8,
+	/* since P2P_PROTOCOL_AT_ONCE */
+	P2P_COMPARE_OWN_ROLE = 9,
+	P2P_COMPARE_DIGESTS = 10
 } P2pCompareWhat;
 
 /*
@@ -131,7 +138,16 @@ typedef struct P2pCompare
 	 * the asking node knows of no row.
 	 */
 	const uint8_t *places;
+	const uint8_t *names; /* DIGESTS: the tables, for p2p_compare_name_next() */
+	size_t names_length;
 } P2pCompare;
+
+/* Maximum number of tables in a request for DIGESTS, and maximum size in bytes of their names. */
+#define P2P_COMPARE_MAX_TABLES 1000
+#define P2P_COMPARE_MAX_NAMES (P2P_COMPARE_MAX_TABLES * 2 * 64)
+
+/* In place of a digest: the node has not read the table. */
+#define P2P_NO_DIGEST 0
 
 /* Size in bytes of one row location in P2pCompare.places. */
 #define P2P_COMPARE_PLACE_SIZE 8
@@ -149,6 +165,15 @@ void p2p_put_compare(P2pWriter *w, const P2pCompare *compare);
  * and compare->places then point into the message.
  */
 P2pStatus p2p_get_compare(P2pReader *r, P2pCompare *compare);
+
+/*
+ * Read the next table of P2pCompare.names into table->schema and table->table. Returns false at the
+ * end, or if the names are malformed.
+ */
+bool p2p_compare_name_next(P2pReader *names, P2pCompare *table);
+
+/* Return a hash of the sums of all ranges, which is never P2P_NO_DIGEST. */
+uint64_t p2p_compare_digest(const uint64_t sums[P2P_COMPARE_RANGES]);
 
 /*
  * Return the number of the range to which a key belongs, below P2P_COMPARE_RANGES. `key` is the

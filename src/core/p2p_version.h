@@ -43,6 +43,8 @@
 #define P2P_PROTOCOL_BY_COLUMN 2
 /* From this version on, a PULL may ask for short replies, with fragments (p2p_message.h). */
 #define P2P_PROTOCOL_FRAGMENTS 2
+/* From this version on, a node answers the requests OWN_ROLE and DIGESTS (p2p_compare.h). */
+#define P2P_PROTOCOL_AT_ONCE 2
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

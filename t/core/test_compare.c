@@ -95,7 +95,7 @@ test_compare_refuses_what_it_does_not_know(void **unused)
 	P2pWriter w = write_compare(&compare);
 
 	(void) unused;
-	w.data[1] = P2P_COMPARE_PROFILE + 1;
+	w.data[1] = P2P_COMPARE_DIGESTS + 1;
 	assert_int_equal(read_compare(w.data, w.length, &compare), P2P_BAD_VERSION);
 	w.data[1] = 0;
 	assert_int_equal(read_compare(w.data, w.length, &compare), P2P_BAD_VERSION);
@@ -127,6 +127,69 @@ test_compare_hostile_bytes_do_no_harm(void **unused)
 	hostile_flip(original, w.length, 1000, read_hostile, NULL);
 }
 
+/* Write a request for DIGESTS with n names of this length. */
+static P2pWriter
+write_names(P2pCompare *compare, int n, size_t length)
+{
+	char name[100] = {0};
+	P2pWriter w;
+
+	memset(name, 'n', length);
+	p2p_writer_init(&w, keys, sizeof(keys));
+	for (int i = 0; i < n; i++)
+		p2p_put_text(&w, name);
+	*compare = (P2pCompare) {.what = P2P_COMPARE_DIGESTS, .names = keys, .names_length = w.length};
+	p2p_writer_init(&w, memory, sizeof(memory));
+	p2p_put_compare(&w, compare);
+	assert_false(w.overflow);
+	return w;
+}
+
+static void
+test_compare_names_are_bounded(void **unused)
+{
+	static P2pCompare compare;
+	P2pWriter w = write_names(&compare, 2 * P2P_COMPARE_MAX_TABLES, 63);
+	P2pReader names;
+	int n = 0;
+
+	(void) unused;
+	assert_int_equal(read_compare(w.data, w.length, &compare), P2P_OK);
+	p2p_reader_init(&names, compare.names, compare.names_length);
+	for (; p2p_compare_name_next(&names, &compare); n++)
+		assert_int_equal(strlen(compare.schema) + strlen(compare.table), 2 * 63);
+	assert_int_equal(n, P2P_COMPARE_MAX_TABLES);
+	w = write_names(&compare, 2 * P2P_COMPARE_MAX_TABLES + 2, 1);
+	assert_int_equal(read_compare(w.data, w.length, &compare), P2P_CORRUPT);
+	w = write_names(&compare, 3, 1);
+	assert_int_equal(read_compare(w.data, w.length, &compare), P2P_CORRUPT);
+	w = write_names(&compare, 2, 64);
+	assert_int_equal(read_compare(w.data, w.length, &compare), P2P_CORRUPT);
+	w = write_names(&compare, 20, 5);
+	hostile_flip(w.data, w.length, 1000, read_hostile, NULL);
+}
+
+static void
+test_compare_digest_depends_on_each_range(void **unused)
+{
+	static uint64_t sums[P2P_COMPARE_RANGES];
+	uint64_t empty = p2p_compare_digest(sums);
+	uint64_t last = empty;
+
+	(void) unused;
+	assert_true(empty != P2P_NO_DIGEST);
+	for (int i = 0; i < P2P_COMPARE_RANGES; i++)
+	{
+		uint64_t digest;
+
+		sums[i] = 1;
+		digest = p2p_compare_digest(sums);
+		assert_true(digest != empty && digest != last);
+		last = digest;
+		sums[i] = 0;
+	}
+}
+
 int
 main(void)
 {
@@ -134,6 +197,8 @@ main(void)
 		cmocka_unit_test(test_compare_round_trips_within_its_size),
 		cmocka_unit_test(test_compare_refuses_what_it_does_not_know),
 		cmocka_unit_test(test_compare_hostile_bytes_do_no_harm),
+		cmocka_unit_test(test_compare_names_are_bounded),
+		cmocka_unit_test(test_compare_digest_depends_on_each_range),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -88,6 +88,11 @@ sub sees
 #
 
 all_flow('two releases share a group');
+
+# c has newer requests, which the others refuse.
+is($g->sql('c', 'SELECT count(*) FROM replp2p.verify()'), 0, 'verify() works with members of version 1');
+$g->sql('b', 'SET replp2p.replicate_roles = off; CREATE ROLE theirs');
+like($g->sql_as('postgres', 'c', 'CREATE ROLE theirs'), qr/node "b" has an unrelated role/, 'so does the question about a role');
 sees($_, 'a 1, b 1, c 2', "$_ knows what each member can use") foreach $g->names;
 is($g->log_version('a', $_), 1, "$_ writes what all can read") foreach $g->names;
 like(finding($_), qr/^OK/, "$_ finds nothing wrong") foreach $g->names;

@@ -96,29 +96,6 @@
  */
 #define WHOLE_MB 1024
 #define WHOLE_SECONDS 30
-/*
- * The other node sends something every few seconds (link/answer.h). This timeout must cover
- * the local scan, during which nothing is read.
- */
-#define REPLY_TIMEOUT_MS (24 * 3600 * INT64CONST(1000))
-/*
- * Timeout for the next reply after the local scan. The other node may wait for a lock, for capture
- * or for apply.
- */
-#define REPLY_MS (600 * INT64CONST(1000))
-
-void
-rp_other_set(const RpNode *node, int slot, RpOther *other)
-{
-	const RpMember *member = &node->members[slot];
-
-	Assert(LWLockHeldByMe(unconstify(LWLock *, &node->lock)));
-	memset(other, 0, sizeof(*other));
-	other->slot = slot;
-	other->id = member->origin.id;
-	rp_member_label(node, slot, other->name);
-	strlcpy(other->dsn, member->dsn, sizeof(other->dsn));
-}
 
 static HTAB *
 keys_make(const char *name, Size entry)
@@ -157,9 +134,8 @@ is_better_whole(Relation rel)
 		   (rp_verify_rate_mb == 0 || mb <= WHOLE_SECONDS * rp_verify_rate_mb);
 }
 
-/* Let VACUUM remove what only earlier snapshots see. */
-static void
-snapshot_renew(const RpComparison *comparison)
+void
+rp_comparison_renew(const RpComparison *comparison)
 {
 	if (!comparison->renews)
 		return;
@@ -210,7 +186,7 @@ piece_read(RpComparison *comparison)
 	RpLook *look = palloc(sizeof(RpLook));
 	bytea *last;
 
-	snapshot_renew(comparison);
+	rp_comparison_renew(comparison);
 	rp_comparison_look(comparison, &nothing, look);
 	last = rp_look_sums(look, open ? comparison->at_most : 0, comparison->sums);
 	comparison->nrows = look->nrows;
@@ -288,33 +264,17 @@ rp_comparison_revisit(RpComparison *comparison, const P2pPiece *piece)
 	piece_read(comparison);
 }
 
-/* Open a session with a member, unless there is one. */
-static bool
-session_open(const RpComparison *comparison, RpOther *other)
+/* Send a request about the present piece to several members. */
+static void
+request_send(const RpComparison *comparison, const List *others, P2pCompare *request)
 {
-	MemoryContext old = MemoryContextSwitchTo(comparison->sessions);
-
-	if (other->session == NULL)
-		other->session = rp_peer_open(other->dsn, comparison->me, &comparison->me->group,
-									  &other->id, "replp2p verify", &other->error);
-	MemoryContextSwitchTo(old);
-	return other->session != NULL;
-}
-
-/* Send a request. */
-static bool
-request_send(const RpComparison *comparison, RpOther *other, P2pCompare *request)
-{
-	uint8 *bytes = palloc(P2P_COMPARE_MAX_SIZE);
 	const char *name = get_rel_name(comparison->relid); /* no lock is held between two scans */
 	const char *schema = get_namespace_name(get_rel_namespace(comparison->relid));
-	P2pWriter w;
 
 	if ((name == NULL || schema == NULL) && OidIsValid(comparison->relid))
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
 				errmsg("the table was dropped during the comparison"));
-	if (!session_open(comparison, other))
-		return false;
+	rp_others_open(others, comparison->me, comparison->sessions);
 	memcpy(request->seed, comparison->seed, sizeof(request->seed));
 	if (request->what != P2P_COMPARE_FETCH) /* which can ask for keys of several pieces */
 		request->piece = comparison->piece;
@@ -323,71 +283,22 @@ request_send(const RpComparison *comparison, RpOther *other, P2pCompare *request
 		strlcpy(request->schema, schema, sizeof(request->schema));
 		strlcpy(request->table, name, sizeof(request->table));
 	}
-	p2p_writer_init(&w, bytes, P2P_COMPARE_MAX_SIZE);
-	p2p_put_compare(&w, request);
-	if (w.overflow)
-		elog(ERROR, "a request to compare a table does not fit");
-	rp_peer_session_ask(other->session, bytes, w.length, REPLY_TIMEOUT_MS);
-	pfree(bytes);
-	return true;
-}
-
-/* Collect the answer to a request, without a snapshot if possible: answer_wait(). */
-static bool
-answer_collect(RpOther *other, StringInfo answer)
-{
-	bool complete = false;
-	const char *bytes;
-	size_t length;
-
-	initStringInfo(answer);
-	other->error = NULL;
-	rp_peer_session_timeout_set(other->session, REPLY_MS);
-	for (;;)
-	{
-		switch (rp_peer_answer_next(other->session, &complete, &bytes, &length, &other->error))
-		{
-			case RP_PEER_REPLY:
-				if ((size_t) answer->len + length > P2P_COMPARE_MAX_ANSWER)
-				{
-					other->error = pstrdup("Its answer is too long.");
-					rp_peer_close(other->session);
-					other->session = NULL;
-					return false;
-				}
-				appendBinaryStringInfo(answer, bytes, (int) length);
-				break;
-			case RP_PEER_DONE:
-				return true;
-			case RP_PEER_FAILED:
-				if (other->error == NULL)
-					other->error = pstrdup("It has sent an invalid reply.");
-				rp_peer_close(other->session);
-				other->session = NULL;
-				return false;
-		}
-	}
+	rp_others_ask(others, request);
 }
 
 static bool
 answer_wait(const RpComparison *comparison, RpOther *other, StringInfo answer)
 {
-	bool answered;
-
-	if (!comparison->renews)
-		return answer_collect(other, answer);
-	PopActiveSnapshot();
-	InvalidateCatalogSnapshot();
-	answered = answer_collect(other, answer);
-	PushActiveSnapshot(GetTransactionSnapshot());
-	return answered;
+	rp_others_wait(list_make1(other), comparison->renews);
+	*answer = other->call.answer;
+	return other->call.error == NULL;
 }
 
 /* The answer is malformed: only a damaged or hostile member sends that. */
 static bool
 answer_refuse(RpOther *other)
 {
-	other->error = pstrdup("It has sent an invalid answer.");
+	other->call.error = pstrdup("It has sent an invalid answer.");
 	return false;
 }
 
@@ -395,7 +306,8 @@ bool
 rp_comparison_ask(const RpComparison *comparison, RpOther *other, P2pCompare *request,
 				  StringInfo answer)
 {
-	return request_send(comparison, other, request) && answer_wait(comparison, other, answer);
+	request_send(comparison, list_make1(other), request);
+	return answer_wait(comparison, other, answer);
 }
 
 bool
@@ -404,9 +316,7 @@ rp_comparison_ask_once(const RpComparison *comparison, RpOther *other, P2pCompar
 {
 	bool answered = rp_comparison_ask(comparison, other, request, answer);
 
-	if (other->session != NULL)
-		rp_peer_close(other->session);
-	other->session = NULL;
+	rp_peers_close(list_make1(other));
 	return answered;
 }
 
@@ -416,7 +326,7 @@ order_give_up(RpComparison *comparison, RpOther *other)
 {
 	if (comparison->npieces > 1)
 	{
-		other->error =
+		other->call.error =
 			psprintf("The key of table \"%s\" was changed there.", get_rel_name(comparison->relid));
 		return -1;
 	}
@@ -425,25 +335,33 @@ order_give_up(RpComparison *comparison, RpOther *other)
 	return 0;
 }
 
+void
+rp_comparison_sums_ask(RpComparison *comparison, const List *others)
+{
+	P2pCompare *request = palloc0(sizeof(P2pCompare));
+
+	request->what = P2P_COMPARE_SUMS;
+	request_send(comparison, others, request);
+	rp_others_wait(others, comparison->renews);
+	pfree(request);
+}
+
 /*
- * Step 1: set a bit in ranges for each one that differs. Return their number, or -1 if the member
- * fails. If the member has shortened the piece, it is 0.
+ * Step 1, with the member's sums: set a bit in ranges for each one that differs. Return their
+ * number, or -1 if the member fails. If the member has shortened the piece, it is 0.
  */
 static int
 ranges_compare(RpComparison *comparison, RpOther *other, uint8 *ranges)
 {
-	P2pCompare *request = palloc0(sizeof(P2pCompare));
-	int64 begun_us = rp_monotonic_us();
-	StringInfoData answer;
+	StringInfoData answer = other->call.answer;
 	P2pSums *there = palloc_object(P2pSums);
 	const P2pBytes *last = &there->last;
 	P2pReader r;
 	int n = 0;
 
-	request->what = P2P_COMPARE_SUMS;
-	if (!rp_comparison_ask(comparison, other, request, &answer))
+	if (other->call.error != NULL)
 		return -1;
-	comparison->slowest_us = Max(comparison->slowest_us, rp_monotonic_us() - begun_us);
+	comparison->slowest_us = Max(comparison->slowest_us, other->call.waited_us);
 	if (answer.len == 0 && comparison->piece.ordered)
 		return order_give_up(comparison, other);
 	p2p_reader_init(&r, answer.data, (size_t) answer.len);
@@ -535,7 +453,7 @@ list_here(const RpComparison *comparison, const uint8 *ranges, const P2pVector *
 	uint8 *changes;
 	uint32 n;
 
-	snapshot_renew(comparison);
+	rp_comparison_renew(comparison);
 	rp_comparison_look(comparison, covers, look);
 	here->rows = keys_make("replp2p rows here", sizeof(RpListed));
 	here->changes = NULL;
@@ -607,7 +525,8 @@ rp_comparison_list(RpComparison *comparison, RpOther *other, const uint8 *ranges
 		side_forget(here);
 		side_forget(there);
 	}
-	if (!request_send(comparison, other, request))
+	request_send(comparison, list_make1(other), request);
+	if (other->call.session == NULL)
 		return false;
 	list_here(comparison, ranges, covers, since, here);
 	if (!list_read(comparison, other, there))
@@ -758,8 +677,9 @@ rows_compare(RpComparison *comparison, RpOther *other, const uint8 *ranges, void
 	return true;
 }
 
-int
-rp_comparison_ranges(RpComparison *comparison, RpOther *other, RpRangesVisit visit, void *arg)
+/* Like rp_comparison_ranges(), after rp_comparison_sums_ask(). */
+static int
+ranges_visit(RpComparison *comparison, RpOther *other, RpRangesVisit visit, void *arg)
 {
 	MemoryContext memory = AllocSetContextCreate(CurrentMemoryContext, "replp2p compared rows",
 												 ALLOCSET_DEFAULT_SIZES);
@@ -798,14 +718,21 @@ rp_comparison_ranges(RpComparison *comparison, RpOther *other, RpRangesVisit vis
 	}
 	MemoryContextSwitchTo(old);
 	if (!answered)
-		other->error =
-			pstrdup(other->error != NULL ? other->error : "It has sent an invalid answer.");
+		other->call.error = pstrdup(other->call.error != NULL ? other->call.error
+															  : "It has sent an invalid answer.");
 	MemoryContextDelete(memory);
 	return answered ? found : -1;
+}
+
+int
+rp_comparison_ranges(RpComparison *comparison, RpOther *other, RpRangesVisit visit, void *arg)
+{
+	rp_comparison_sums_ask(comparison, list_make1(other));
+	return ranges_visit(comparison, other, visit, arg);
 }
 
 bool
 rp_comparison_run(RpComparison *comparison, RpOther *other)
 {
-	return rp_comparison_ranges(comparison, other, rows_compare, NULL) >= 0;
+	return ranges_visit(comparison, other, rows_compare, NULL) >= 0;
 }

@@ -9,24 +9,8 @@
 #include "postgres.h"
 
 #include "compare/look.h"
-#include "link/peer_call.h"
+#include "compare/others.h"
 #include "node/shmem.h"
-
-/* Another member with which this node compares tables, and the session with it. */
-typedef struct RpOther
-{
-	int slot; /* index in RpNode.members */
-	char name[NAMEDATALEN];
-	P2pId id;
-	char dsn[P2P_DSN_SIZE];
-	RpPeerSession *session; /* NULL if not open */
-	char *error;            /* why the last request failed; NULL if it succeeded */
-	bool incomplete;        /* at least one table could not be compared with this member */
-	Oid failed;             /* the last table that could not be compared */
-} RpOther;
-
-/* Initialize *other for the member in `slot`. The caller holds node->lock. */
-void rp_other_set(const RpNode *node, int slot, RpOther *other);
 
 /*
  * The state of comparing one table with other members. A large table is compared in pieces, which
@@ -100,10 +84,14 @@ void rp_comparison_revisit(RpComparison *comparison, const P2pPiece *piece);
  * `covers`. The caller must pass *look to rp_look_end() (look.h).
  */
 void rp_comparison_look(const RpComparison *comparison, const P2pVector *covers, RpLook *look);
+/* Let VACUUM remove what only earlier snapshots see, if comparison->renews allows that. */
+void rp_comparison_renew(const RpComparison *comparison);
+/* Ask all of `others` (RpOther) at once for their sums of the current piece. */
+void rp_comparison_sums_ask(RpComparison *comparison, const List *others);
 /*
- * Compare the current piece with the member `other`. Adds the keys whose rows differ to
- * comparison->found, which takes at most P2P_COMPARE_MAX_KEYS keys. Returns false if the member
- * could not answer, with the reason in other->error.
+ * Compare the current piece with the member `other`, after rp_comparison_sums_ask(). Adds the keys
+ * whose rows differ to comparison->found, which takes at most P2P_COMPARE_MAX_KEYS keys. Returns
+ * false if the member could not answer, with the reason in other->call.error.
  */
 bool rp_comparison_run(RpComparison *comparison, RpOther *other);
 /*
@@ -116,7 +104,7 @@ typedef bool (*RpRangesVisit)(RpComparison *comparison, RpOther *other, const ui
 /*
  * Find the hash ranges (core/p2p_compare.h) of the current piece whose rows differ on the member
  * `other`, and pass them to `visit` in groups. Returns the number of differing ranges. Returns -1
- * if the member could not answer, with the reason in other->error.
+ * if the member could not answer, with the reason in other->call.error.
  */
 int rp_comparison_ranges(RpComparison *comparison, RpOther *other, RpRangesVisit visit, void *arg);
 /*

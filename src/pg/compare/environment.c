@@ -137,7 +137,7 @@ rp_environment_ask(RpNode *node, const RpIdentity *me, RpOther *other, P2pCompar
 
 		if (name == NULL || version == NULL)
 		{
-			other->error = pstrdup("It has sent an invalid answer.");
+			other->call.error = pstrdup("It has sent an invalid answer.");
 			return NIL;
 		}
 		parts = rp_environment_add(parts, name, version);

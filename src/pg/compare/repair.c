@@ -161,8 +161,8 @@ donor_error(const Repair *repair)
 	ereport(ERROR, errcode(ERRCODE_CONNECTION_EXCEPTION),
 			errmsg("could not read table \"%s\" from node \"%s\"", repair->name,
 				   repair->donor.name),
-			errdetail_internal("%s", repair->donor.error != NULL
-										 ? repair->donor.error
+			errdetail_internal("%s", repair->donor.call.error != NULL
+										 ? repair->donor.call.error
 										 : "It has sent an invalid answer."),
 			errhint("Call the function again when that node can be reached. "
 					"What was repaired stays."));
@@ -630,6 +630,7 @@ pieces_check(Repair *repair, const List *different)
 		int64 found;
 
 		rp_comparison_revisit(repair->comparison, lfirst(cell));
+		rp_comparison_sums_ask(repair->comparison, list_make1(&repair->donor));
 		if (!rp_comparison_run(repair->comparison, &repair->donor))
 			donor_error(repair);
 		found = hash_get_num_entries(repair->comparison->found);

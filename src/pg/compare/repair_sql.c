@@ -21,6 +21,7 @@
 #include "compare/differences.h"
 #include "compare/repair_sql.h"
 #include "compare/verify.h"
+#include "compare/verify_sql.h"
 #include "membership/member_name.h"
 #include "membership/setup.h"
 #include "node/subjects/repair_state.h"

@@ -112,7 +112,7 @@ item_next(RpSentRows *sent, P2pTag tag)
 {
 	if (p2p_body_next(&sent->reader, &sent->item) == P2P_OK && sent->item.tag == tag)
 		return true;
-	sent->other->error = pstrdup("It has sent invalid rows.");
+	sent->other->call.error = pstrdup("It has sent invalid rows.");
 	return false;
 }
 
@@ -149,7 +149,7 @@ rp_rows_request(RpComparison *comparison, RpOther *other, const P2pVector *cover
 	p2p_reader_init(&r, answer->data, (size_t) answer->len);
 	if (p2p_get_fetched(&r, n, &sent->shown, &fetched) != P2P_OK)
 	{
-		other->error = pstrdup("It has sent an invalid answer.");
+		other->call.error = pstrdup("It has sent an invalid answer.");
 		return NULL;
 	}
 	for (uint32 i = 0; i < n; i++)
@@ -160,7 +160,7 @@ rp_rows_request(RpComparison *comparison, RpOther *other, const P2pVector *cover
 						 answer->data + answer->len - p2p_reader_left(&r), p2p_reader_left(&r),
 						 &none);
 	if (r.bad)
-		other->error = pstrdup("Its answer is too short.");
+		other->call.error = pstrdup("Its answer is too short.");
 	return !r.bad && item_next(sent, P2P_TAG_RELATION) ? sent : NULL;
 }
 
@@ -198,7 +198,7 @@ rp_rows_next(RpSentRows *sent, const RpDifference *difference, RpOpenRelation *o
 	rp_row_hash_key(hasher, open->store, key);
 	if (memcmp(key, difference->key, sizeof(key)) != 0)
 	{
-		sent->other->error = pstrdup("It has sent a row that was not requested.");
+		sent->other->call.error = pstrdup("It has sent a row that was not requested.");
 		return RP_SENT_INVALID;
 	}
 	return rp_row_insert(open) ? RP_SENT_STORED : RP_SENT_REFUSED;

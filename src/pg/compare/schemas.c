@@ -87,6 +87,40 @@ rp_schema_compare(RpSchemaComparison *comparison, const RpIdentity *me, RpOther 
 	return found == NIL ? RP_SCHEMA_EQUAL : RP_SCHEMA_DIFFERS;
 }
 
+List *
+rp_schema_equal_members(RpNode *node, const RpIdentity *me, const List *others)
+{
+	RpSchemaObjects *here = palloc0_object(RpSchemaObjects);
+	P2pCompare *request = palloc0_object(P2pCompare);
+	P2pVector *vector = palloc_object(P2pVector);
+	List *equal = NIL;
+	const ListCell *cell;
+	P2pWriter seed;
+
+	if (others == NIL || !rp_schema_objects(node, here))
+		return NIL;
+	request->what = P2P_COMPARE_SCHEMA;
+	request->covers = here->vector;
+	p2p_writer_init(&seed, request->seed, sizeof(request->seed));
+	p2p_put_u64(&seed, here->digest);
+	rp_others_open(others, me, CurrentMemoryContext);
+	rp_others_ask(others, request);
+	rp_others_wait(others, false);
+	foreach(cell, others)
+	{
+		RpOther *other = lfirst(cell);
+		P2pReader r;
+
+		if (other->call.error != NULL)
+			continue;
+		p2p_reader_init(&r, other->call.answer.data, (size_t) other->call.answer.len);
+		p2p_get_vector(&r, vector);
+		if (p2p_get_u8(&r) == P2P_SCHEMA_EQUAL)
+			equal = lappend(equal, other);
+	}
+	return equal;
+}
+
 /* Ask the member. If it lists its objects, they are in comparison->there. */
 static RpSchemaVerdict
 member_ask(RpSchemaComparison *comparison, const RpIdentity *me, RpOther *other)
@@ -117,7 +151,7 @@ member_ask(RpSchemaComparison *comparison, const RpIdentity *me, RpOther *other)
 	MemoryContextSwitchTo(old);
 	if (!answered)
 	{
-		other->error = pstrdup("It has sent an invalid answer.");
+		other->call.error = pstrdup("It has sent an invalid answer.");
 		return RP_SCHEMA_NO_ANSWER;
 	}
 	comparison->there.major = state == P2P_SCHEMA_LISTED ? major : 0;

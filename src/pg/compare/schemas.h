@@ -36,7 +36,7 @@ typedef enum RpSchemaVerdict
 	RP_SCHEMA_EQUAL,
 	RP_SCHEMA_DIFFERS,   /* see RpSchemaComparison.differences */
 	RP_SCHEMA_UNDECIDED, /* one of the nodes has to catch up: call again later */
-	RP_SCHEMA_NO_ANSWER  /* the member did not answer; RpOther.error says why */
+	RP_SCHEMA_NO_ANSWER  /* the member did not answer; RpOther.call.error says why */
 } RpSchemaVerdict;
 
 /* Create the state for rp_schema_compare(), in a new child of CurrentMemoryContext. */
@@ -49,5 +49,10 @@ RpSchemaComparison *rp_schema_comparison_begin(RpNode *node);
  */
 RpSchemaVerdict rp_schema_compare(RpSchemaComparison *comparison, const RpIdentity *me,
 								  RpOther *other);
+/*
+ * Ask all of `others` (RpOther) at once, and return those that have the same schema right now. The
+ * rest need rp_schema_compare(). Their sessions stay open.
+ */
+List *rp_schema_equal_members(RpNode *node, const RpIdentity *me, const List *others);
 
 #endif /* RP_COMPARE_SCHEMAS_H */

@@ -296,8 +296,32 @@ answer_make(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 		case P2P_COMPARE_ENVIRONMENT:
 		case P2P_COMPARE_ROLE:
 		case P2P_COMPARE_PROFILE:
+		case P2P_COMPARE_OWN_ROLE:
+		case P2P_COMPARE_DIGESTS:
 			elog(ERROR, "this request is not about a table");
 	}
+}
+
+Oid
+rp_compared_table_lock(const P2pCompare *compare, const char **refusal)
+{
+	bool excluded;
+	Oid relid = rp_copy_replicated_table(compare->schema, compare->table, &excluded);
+
+	if (!OidIsValid(relid) && !excluded)
+		relid = rp_copy_materialized_view(compare->schema, compare->table);
+	if (!OidIsValid(relid))
+	{
+		*refusal = excluded ? "the table is excluded there"
+							: psprintf("there is no replicated table \"%s.%s\"", compare->schema,
+									   compare->table);
+		return InvalidOid;
+	}
+	rp_exchange_snapshot_release();
+	/* first, because the rows may be dropped while we wait */
+	LockRelationOid(relid, AccessShareLock);
+	*refusal = "the table is not complete there, or only other nodes have its rows";
+	return rp_table_aside(relid) == RP_NOT_ASIDE ? relid : InvalidOid;
 }
 
 void
@@ -305,28 +329,14 @@ rp_serve_compare(RpNode *node, const P2pCompare *compare, StringInfo reply)
 {
 	/* the peer reads everything in the snapshot of this transaction */
 	bool joins = rp_copy_is_open();
-	bool excluded;
-	Oid relid = rp_copy_replicated_table(compare->schema, compare->table, &excluded);
+	const char *refusal;
+	Oid relid = rp_compared_table_lock(compare, &refusal);
 	RpCopyAnswer answer;
 	RpLook look;
 
-	if (!OidIsValid(relid) && !excluded)
-		relid = rp_copy_materialized_view(compare->schema, compare->table);
 	if (!OidIsValid(relid))
 	{
-		rp_serve_error(reply, P2P_ERROR_BAD_REQUEST,
-					   excluded ? "the table is excluded there"
-								: psprintf("there is no replicated table \"%s.%s\"",
-										   compare->schema, compare->table));
-		return;
-	}
-	rp_exchange_snapshot_release();
-	/* first, because the rows may be dropped while we wait */
-	LockRelationOid(relid, AccessShareLock);
-	if (rp_table_aside(relid) != RP_NOT_ASIDE)
-	{
-		rp_serve_error(reply, P2P_ERROR_BAD_REQUEST,
-					   "the table is not complete there, or only other nodes have its rows");
+		rp_serve_error(reply, P2P_ERROR_BAD_REQUEST, refusal);
 		return;
 	}
 	rp_look_begin(&look, node, relid, compare->seed, joins ? NULL : &compare->covers);

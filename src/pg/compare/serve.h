@@ -17,6 +17,11 @@
  * CALL statement that delivered the request.
  */
 void rp_serve_compare(RpNode *node, const P2pCompare *compare, StringInfo reply);
+/*
+ * Find the table that a request names, and lock it until the transaction ends. If a member may not
+ * compare it, return InvalidOid, and set *refusal to the reason.
+ */
+Oid rp_compared_table_lock(const P2pCompare *compare, const char **refusal);
 
 /* A row in readable form, for the result of verify(). */
 typedef struct RpShownRow

@@ -1,12 +1,14 @@
 /*
  * verify.c
- *	  SQL function verify(): compare tables on all members while they are written to.
+ *	  Compares tables on all members while they are written to, for verify() and repair().
  *
  * The result has a row for each node and each key whose rows differ (differences.c). The last
  * result of each table is kept in replp2p.verified_tables, for the view stat_verify and for
  * health().
  *
- * Without an argument, it compares the schema, too (verify_schema.c).
+ * Small tables that are equal are found first, many in one round trip (digests.c).
+ *
+ * Without an argument, verify() compares the schema, too (verify_schema.c).
  *
  * An empty result always means that the tables are equal on all members. So if a member could not
  * answer and nothing was found on the others, that is an error.
@@ -19,8 +21,6 @@
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "catalog/pg_class.h"
-#include "catalog/pg_inherits.h"
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
@@ -31,22 +31,17 @@
 #include "utils/snapmgr.h"
 
 #include "compare/differences.h"
+#include "compare/digests.h"
 #include "compare/rows.h"
 #include "compare/serve.h"
 #include "compare/verify.h"
 #include "compare/verify_progress.h"
 #include "compare/verify_schema.h"
-#include "membership/setup.h"
 #include "query/catalog.h"
 #include "server/query_snapshot.h"
 #include "support/monotonic.h"
 #include "support/row_builder.h"
-#include "tables/excluded.h"
 #include "tables/placement_label.h"
-#include "tables/replicated.h"
-#include "tables/tables.h"
-
-PG_FUNCTION_INFO_V1(rp_verify);
 
 /*
  * A member that fails after this time is not asked for further tables. It would probably delay each
@@ -131,7 +126,7 @@ incomplete_note(Verify *verify, Oid relid, RpOther *other, bool last)
 			psprintf("%s%sNode \"%s\", table \"%s\": %s%s",
 					 verify->incomplete == NULL ? "" : verify->incomplete,
 					 verify->incomplete == NULL ? "" : "\n", other->name, get_rel_name(relid),
-					 other->error, last ? " (No further table was compared there.)" : "");
+					 other->call.error, last ? " (No further table was compared there.)" : "");
 	other->incomplete = true;
 	MemoryContextSwitchTo(old);
 }
@@ -168,7 +163,8 @@ is_same_table(RpComparison *comparison, RpOther *other)
 		return false;
 	if (rp_owner_fits(comparison->relid, sent->item.relation.owner))
 		return true;
-	other->error = psprintf("the table belongs to role \"%s\" there", sent->item.relation.owner);
+	other->call.error =
+		psprintf("the table belongs to role \"%s\" there", sent->item.relation.owner);
 	return false;
 }
 
@@ -204,7 +200,7 @@ shown_there(RpComparison *comparison, RpOther *other, const uint8 *keys, uint32 
 		if (r.bad || hash == NULL || row.row_hash == NULL ||
 			strlcpy(row.key_hash, hash, sizeof(row.key_hash)) >= sizeof(row.key_hash))
 		{
-			other->error = pstrdup("It has sent an invalid answer.");
+			other->call.error = pstrdup("It has sent an invalid answer.");
 			return false;
 		}
 		shown_keep(&row, table);
@@ -398,37 +394,65 @@ results_store(const List *results)
 
 /* A member could not compare a piece: skip it for the rest of the table, or of the call. */
 static void
-member_fail(Verify *verify, RpOther *other, Oid relid, int64 waited_us)
+member_fail(Verify *verify, RpOther *other, Oid relid, bool gives_up)
 {
-	bool gives_up = waited_us >= LONG_WAIT_US;
-
 	incomplete_note(verify, relid, other, gives_up);
 	other->failed = relid;
-	if (gives_up)
-		verify->others = list_delete_ptr(verify->others, other);
-	verify->gave_up |= gives_up;
+	if (!gives_up)
+		return;
+	rp_peers_close(list_make1(other));
+	verify->others = list_delete_ptr(verify->others, other);
+	verify->gave_up = true;
 }
 
 /*
- * Compare the present piece with all members. Returns false if it must be read again, because a
- * member has shortened it.
+ * Connect to those of `wanted` that can still compare a table, and return them. A member that
+ * cannot be reached is given up, because each further table would wait for another attempt.
  */
-static bool
-piece_verify(Verify *verify, RpComparison *comparison, TableResult *result)
+static List *
+members_connect(Verify *verify, const List *wanted, Oid relid)
 {
-	List *others = list_copy(verify->others);
+	List *others = NIL;
 	ListCell *cell;
 
+	foreach(cell, verify->others)
+	{
+		if (((RpOther *) lfirst(cell))->failed != relid && list_member_ptr(wanted, lfirst(cell)))
+			others = lappend(others, lfirst(cell));
+	}
+	rp_others_open(others, &verify->me, verify->memory);
 	foreach(cell, others)
 	{
 		RpOther *other = lfirst(cell);
-		int64 begun_us = rp_monotonic_us();
 
-		if (other->failed == result->relid)
+		if (other->call.session != NULL)
 			continue;
+		member_fail(verify, other, relid, true);
+		others = foreach_delete_current(others, cell);
+	}
+	return others;
+}
+
+/*
+ * Compare the present piece with the members in `wanted`. Returns false if it must be read again,
+ * because a member has shortened it.
+ */
+static bool
+piece_verify(Verify *verify, RpComparison *comparison, const List *wanted, TableResult *result)
+{
+	List *others = members_connect(verify, wanted, result->relid);
+	ListCell *cell;
+
+	result->complete &= !verify->gave_up;
+	rp_comparison_sums_ask(comparison, others);
+	foreach(cell, others)
+	{
+		RpOther *other = lfirst(cell);
+		int64 begun_us = rp_monotonic_us() - other->call.waited_us;
+
 		if (!rp_comparison_run(comparison, other))
 		{
-			member_fail(verify, other, result->relid, rp_monotonic_us() - begun_us);
+			member_fail(verify, other, result->relid, rp_monotonic_us() - begun_us >= LONG_WAIT_US);
 			result->complete = false;
 		}
 		else if (comparison->again)
@@ -487,28 +511,41 @@ limits_warn(const TableResult *result)
 				errhint("Compare the table again when there is less load."));
 }
 
-/* If only some nodes have the rows of a table, leave the others out. */
-static void
-others_leave_out(Verify *verify, Oid relid)
+/* Return a new list of the members that have the rows of a table. */
+static List *
+holders_of(const Verify *verify, Oid relid)
 {
 	RpPlacement placement;
+	List *holders = NIL;
 	ListCell *cell;
 
 	if (!rp_placement_of(relid, &placement))
-		return;
+		return list_copy(verify->others);
 	foreach(cell, verify->others)
 	{
-		RpOther *other = lfirst(cell);
-
-		if (rp_replica_state(&placement, other->name) != P2P_PLACE_HOLDS)
-			other->failed = relid;
+		if (rp_replica_state(&placement, ((RpOther *) lfirst(cell))->name) == P2P_PLACE_HOLDS)
+			holders = lappend(holders, lfirst(cell));
 	}
+	return holders;
 }
 
-/* Compare one table with all other members. */
+/* Keep the result of a table for results_store(), if it is certain. */
 static void
-table_verify(Verify *verify, Oid relid)
+result_keep(Verify *verify, const TableResult *result)
 {
+	MemoryContext old = MemoryContextSwitchTo(verify->memory);
+
+	if (result->complete && (result->differences > 0 || result->restless == 0))
+		verify->results =
+			lappend(verify->results, memcpy(palloc_object(TableResult), result, sizeof(*result)));
+	MemoryContextSwitchTo(old);
+}
+
+/* Compare a table with the members on which it is not known to be equal. */
+static void
+table_verify(Verify *verify, const RpPendingTable *table)
+{
+	Oid relid = table->relid;
 	MemoryContext memory =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p verify", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory);
@@ -521,8 +558,10 @@ table_verify(Verify *verify, Oid relid)
 							   .may_count = true,
 							   .renews = verify->released};
 	TableResult result = {.relid = relid, .complete = !verify->gave_up};
+	ListCell *cell;
 
-	others_leave_out(verify, relid);
+	foreach(cell, list_difference_ptr(verify->others, table->holders))
+		((RpOther *) lfirst(cell))->failed = relid;
 	comparison.from =
 		rp_verification_table(verify->node, verify->progress, relid, verify->record, &result.rows);
 	if (comparison.from != NULL)
@@ -534,7 +573,7 @@ table_verify(Verify *verify, Oid relid)
 	do
 	{
 		MemoryContextSwitchTo(piece);
-		if (piece_verify(verify, &comparison, &result))
+		if (piece_verify(verify, &comparison, table->others, &result))
 			progress_note(verify, &comparison, &result);
 		MemoryContextSwitchTo(memory);
 		MemoryContextReset(piece);
@@ -545,125 +584,8 @@ table_verify(Verify *verify, Oid relid)
 	if (result.complete)
 		rp_verification_complete(verify->node, verify->progress);
 	MemoryContextSwitchTo(old);
-	if (result.complete && (result.differences > 0 || result.restless == 0))
-	{
-		TableResult *kept = palloc_object(TableResult);
-
-		*kept = result;
-		verify->results = lappend(verify->results, kept);
-	}
+	result_keep(verify, &result);
 	MemoryContextDelete(memory);
-}
-
-/*
- * Return all replicated tables and materialized views that the caller can read. Warn about the
- * others.
- */
-static List *
-all_tables(void)
-{
-	MemoryContext memory = CurrentMemoryContext;
-	RpCatalog catalog;
-	List *found = NIL;
-	List *tables = NIL;
-	ListCell *cell;
-	uint64 n;
-
-	rp_catalog_open(&catalog);
-	n = rp_catalog_run(
-		"SELECT t.relation::oid, CASE WHEN c.relpersistence <> 'p' THEN 'it is unlogged'"
-		"  WHEN NOT t.replicated THEN 'it is excluded here'"
-		"  ELSE (SELECT CASE WHEN placed THEN 'its rows are on other nodes: see replp2p.placements'"
-		"   ELSE 'its rows are not complete here' END FROM replp2p.aside_tables a"
-		" WHERE a.relation = c.oid) END"
-		" FROM replp2p.tables t JOIN pg_catalog.pg_class c ON c.oid = t.relation"
-		" WHERE c.relkind = 'r'"
-		" UNION ALL SELECT oid, NULL FROM pg_catalog.pg_class WHERE relkind = 'm' ORDER BY 1",
-		SPI_OK_SELECT, NULL, 0);
-	for (uint64 i = 0; i < n; i++)
-	{
-		Oid relid = DatumGetObjectId(rp_column(i, 1));
-		const char *why = SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 2);
-
-		if (why != NULL)
-			ereport(WARNING,
-					errmsg("table \"%s\" is not compared, because %s", get_rel_name(relid), why));
-		else
-		{
-			MemoryContext old = MemoryContextSwitchTo(memory);
-
-			found = lappend_oid(found, relid);
-			MemoryContextSwitchTo(old);
-		}
-	}
-	rp_catalog_close(&catalog);
-	foreach(cell, found)
-	{
-		if (rp_table_is_readable(lfirst_oid(cell)))
-			tables = lappend_oid(tables, lfirst_oid(cell));
-		else
-			ereport(WARNING,
-					errmsg("table \"%s\" is not compared, because you may not read all of its rows",
-						   get_rel_name(lfirst_oid(cell))));
-	}
-	return tables;
-}
-
-/* ERROR unless the caller may read all rows. */
-static void
-readable_required(Oid relid)
-{
-	if (!rp_table_is_readable(relid))
-		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				errmsg("permission denied for table %s", get_rel_name(relid)),
-				errhint("Ask for the SELECT privilege on all rows of this table."));
-}
-
-List *
-rp_tables_to_verify(Oid relid)
-{
-	List *tables = NIL;
-	ListCell *cell;
-
-	if (get_rel_name(relid) == NULL || !rp_table_is_replicated(relid))
-		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
-				errmsg("\"%s\" is not a replicated table",
-					   get_rel_name(relid) ? get_rel_name(relid) : "?"),
-				errhint("See the view replp2p.tables."));
-	readable_required(relid);
-	foreach(cell, find_all_inheritors(relid, AccessShareLock, NULL))
-	{
-		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION &&
-			(lfirst_oid(cell) == relid || get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE))
-			tables = lappend_oid(tables, lfirst_oid(cell));
-	}
-	return tables;
-}
-
-/* Return what verify() compares for a table or a materialized view. */
-static List *
-named_tables(Oid relid)
-{
-	if (get_rel_relkind(relid) != RELKIND_MATVIEW)
-		return rp_tables_to_verify(relid);
-	readable_required(relid);
-	return list_make1_oid(relid);
-}
-
-/* ERROR if this node has no complete replica of one of the tables. */
-static void
-copies_required(const List *tables)
-{
-	ListCell *cell;
-
-	foreach(cell, tables)
-	{
-		if (rp_table_aside(lfirst_oid(cell)) != RP_NOT_ASIDE)
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("this node has no complete replica of table \"%s\"",
-						   get_rel_name(lfirst_oid(cell))),
-					errhint("Call the function on a node that has one: see replp2p.placements."));
-	}
 }
 
 /* Compare the schema with the members that are left. If it is equal, skipped commands are resolved.
@@ -683,12 +605,12 @@ schema_verify(Verify *verify)
 	{
 		const RpOther *other = lfirst(cell);
 
-		was_compared |= other->error == NULL;
-		if (other->error != NULL && !other->incomplete)
+		was_compared |= other->call.error == NULL;
+		if (other->call.error != NULL && !other->incomplete)
 			verify->incomplete =
 				psprintf("%s%sNode \"%s\", schema: %s",
 						 verify->incomplete == NULL ? "" : verify->incomplete,
-						 verify->incomplete == NULL ? "" : "\n", other->name, other->error);
+						 verify->incomplete == NULL ? "" : "\n", other->name, other->call.error);
 	}
 	if (was_compared && found == 0 && !XactReadOnly && rp_catalog_has_row("skipped_commands"))
 		(void)
@@ -696,23 +618,73 @@ schema_verify(Verify *verify)
 							   SPI_OK_DELETE, &skipped, 1);
 }
 
+/* Return whether one of these members has not been given up. */
+static bool
+is_left(const Verify *verify, const List *members)
+{
+	const ListCell *cell;
+
+	foreach(cell, members)
+	{
+		if (list_member_ptr(verify->others, lfirst(cell)))
+			return true;
+	}
+	return false;
+}
+
+/* Compare at most P2P_COMPARE_MAX_TABLES tables. */
+static void
+batch_verify(Verify *verify, const List *relids)
+{
+	RpComparison model = {.node = verify->node, .renews = verify->released};
+	List *tables = NIL;
+	List *others = NIL;
+	ListCell *cell;
+
+	foreach(cell, relids)
+	{
+		RpPendingTable *table = palloc0_object(RpPendingTable);
+
+		table->relid = lfirst_oid(cell);
+		table->holders = holders_of(verify, table->relid);
+		table->others = list_copy(table->holders);
+		tables = lappend(tables, table);
+		others =
+			list_concat(others, members_connect(verify, list_difference_ptr(table->holders, others),
+												table->relid));
+	}
+	rp_digests_compare(&model, verify->progress, tables, others);
+	foreach(cell, tables)
+	{
+		const RpPendingTable *table = lfirst(cell);
+
+		if (verify->gave_up && verify->others == NIL)
+			break;
+		if (table->is_read && !is_left(verify, table->others))
+			result_keep(verify, &(TableResult) {.relid = table->relid,
+												.rows = table->rows,
+												.complete = !verify->gave_up});
+		else
+			table_verify(verify, table);
+	}
+}
+
 /* Compare these tables. */
 static void
 tables_verify(Verify *verify, const List *tables)
 {
-	ListCell *cell;
+	MemoryContext batch = AllocSetContextCreate(CurrentMemoryContext, "replp2p verified tables",
+												ALLOCSET_DEFAULT_SIZES);
 
-	foreach(cell, tables)
+	for (int first = 0; first < list_length(tables); first += P2P_COMPARE_MAX_TABLES)
 	{
-		if (!verify->gave_up || verify->others != NIL)
-			table_verify(verify, lfirst_oid(cell));
+		MemoryContext old = MemoryContextSwitchTo(batch);
+
+		batch_verify(verify, list_truncate(list_copy_tail(tables, first), P2P_COMPARE_MAX_TABLES));
+		MemoryContextSwitchTo(old);
+		MemoryContextReset(batch);
 	}
-	foreach(cell, verify->others)
-	{
-		if (((RpOther *) lfirst(cell))->session != NULL)
-			rp_peer_close(((RpOther *) lfirst(cell))->session);
-		((RpOther *) lfirst(cell))->session = NULL;
-	}
+	MemoryContextDelete(batch);
 }
 
 uint64
@@ -740,6 +712,7 @@ rp_verify_run(RpNode *node, List *tables, List *members, bool record, FunctionCa
 		tables_verify(verify, tables);
 		if (record && PG_ARGISNULL(0))
 			schema_verify(verify);
+		rp_peers_close(verify->others);
 		if (verify->released)
 		{
 			PopActiveSnapshot();
@@ -757,19 +730,4 @@ rp_verify_run(RpNode *node, List *tables, List *members, bool record, FunctionCa
 				errhint("No difference was found on the other nodes, unless there are rows in the "
 						"result."));
 	return verify->found;
-}
-
-/*
- * SQL: verify(relation regclass) -> rows of (relation, key, node_name, row, origin, seq,
- * displaced).
- */
-Datum
-rp_verify(PG_FUNCTION_ARGS)
-{
-	RpNode *node = rp_active_node_required("replp2p.verify()");
-	List *tables = PG_ARGISNULL(0) ? all_tables() : named_tables(PG_GETARG_OID(0));
-
-	copies_required(tables);
-	(void) rp_verify_run(node, tables, rp_members_to_verify(node, -1), true, fcinfo);
-	return (Datum) 0;
 }

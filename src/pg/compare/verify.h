@@ -18,11 +18,6 @@
  */
 List *rp_members_to_verify(RpNode *node, int only);
 /*
- * Return the OIDs of the tables to compare for relid: the table itself, or its leaf partitions if
- * it is partitioned. ERROR if the table is not replicated, or if the user may not read it.
- */
-List *rp_tables_to_verify(Oid relid);
-/*
  * Compare `tables` (OIDs) with `members` (RpOther), and put the rows that differ into the result
  * set of the SQL function call fcinfo. Returns the number of keys that differ. If `record` is set,
  * also store the result for the view stat_verify. ERROR if a member fails and no difference is

@@ -39,7 +39,7 @@ members_hash(const List *members)
 		const RpOther *member = lfirst(cell);
 		uint64 id;
 
-		memcpy(&id, member->id.bytes, sizeof(id));
+		memcpy(&id, member->call.id.bytes, sizeof(id));
 		hash = hash * 31 + id + (uint64) member->slot;
 	}
 	return hash;

@@ -30,6 +30,7 @@ uint64
 rp_verify_schema(RpNode *node, const RpIdentity *me, const List *members, RpRow *out)
 {
 	char own_name[NAMEDATALEN];
+	List *equal = rp_schema_equal_members(node, me, members);
 	List *found = NIL;   /* a list of differences for each member */
 	List *objects = NIL; /* the first difference of each object */
 	ListCell *cell;
@@ -39,7 +40,10 @@ rp_verify_schema(RpNode *node, const RpIdentity *me, const List *members, RpRow 
 	LWLockRelease(&node->lock);
 	for (int m = 0; m < list_length(members); m++)
 	{
-		found = lappend(found, member_compare(node, me, list_nth(members, m)));
+		RpOther *other = list_nth(members, m);
+
+		found =
+			lappend(found, list_member_ptr(equal, other) ? NIL : member_compare(node, me, other));
 		foreach(cell, (List *) llast(found))
 		{
 			if (difference_find(objects, ((RpSchemaDifference *) lfirst(cell))->name) == NULL)
@@ -56,7 +60,7 @@ rp_verify_schema(RpNode *node, const RpIdentity *me, const List *members, RpRow 
 			const RpOther *other = list_nth(members, m);
 			const RpSchemaDifference *its = difference_find(list_nth(found, m), object->name);
 
-			if (other->error == NULL)
+			if (other->call.error == NULL)
 				row_put(out, object->name, other->name, its != NULL ? its->there : object->here);
 		}
 	}
@@ -89,9 +93,9 @@ member_compare(RpNode *node, const RpIdentity *me, RpOther *other)
 		ConditionVariableCancelSleep();
 	}
 	if (verdict == RP_SCHEMA_UNDECIDED)
-		other->error = pstrdup("Schema changes are under way. See replp2p.schema_changes.");
+		other->call.error = pstrdup("Schema changes are under way. See replp2p.schema_changes.");
 	else
-		other->error = verdict == RP_SCHEMA_NO_ANSWER ? pstrdup(other->error) : NULL;
+		other->call.error = verdict == RP_SCHEMA_NO_ANSWER ? pstrdup(other->call.error) : NULL;
 	MemoryContextDelete(step);
 	return verdict == RP_SCHEMA_DIFFERS ? comparison->differences : NIL;
 }

@@ -13,7 +13,8 @@
 /*
  * Compare the local schema with that of each of `members` (a list of RpOther). For each object that
  * differs, add one row per node to `out`, the result of verify(). Returns the number of objects
- * that differ. Each member's `error` is set to the reason why it could not be compared, or to NULL.
+ * that differ. Each member's call.error is set to the reason why it could not be compared, or to
+ * NULL.
  */
 uint64 rp_verify_schema(RpNode *node, const RpIdentity *me, const List *members, RpRow *out);
 

@@ -57,6 +57,7 @@
 #include "utils/memutils.h"
 #include "utils/plancache.h"
 
+#include "compare/digests.h"
 #include "compare/environment.h"
 #include "compare/schema_objects.h"
 #include "compare/serve.h"
@@ -582,13 +583,19 @@ answer_compare(RpNode *node, P2pReader *r, StringInfo reply)
 	P2pCompare *compare = palloc0(sizeof(P2pCompare));
 	P2pStatus status = p2p_get_compare(r, compare);
 
+	if (status == P2P_OK && compare->what >= P2P_COMPARE_OWN_ROLE &&
+		rp_peer_session.protocol < P2P_PROTOCOL_AT_ONCE)
+		return P2P_BAD_VERSION;
 	if (status == P2P_OK && compare->what == P2P_COMPARE_SCHEMA)
 		rp_serve_schema(node, compare, reply);
 	else if (status == P2P_OK &&
 			 (compare->what == P2P_COMPARE_ENVIRONMENT || compare->what == P2P_COMPARE_PROFILE))
 		rp_serve_environment(node, compare->what, reply);
-	else if (status == P2P_OK && compare->what == P2P_COMPARE_ROLE)
+	else if (status == P2P_OK &&
+			 (compare->what == P2P_COMPARE_ROLE || compare->what == P2P_COMPARE_OWN_ROLE))
 		rp_serve_role(node, compare, reply);
+	else if (status == P2P_OK && compare->what == P2P_COMPARE_DIGESTS)
+		rp_serve_digests(node, compare, reply);
 	else if (status == P2P_OK)
 		rp_serve_compare(node, compare, reply);
 	return status;

@@ -168,8 +168,8 @@ step_run(void *arg)
 	rp_identity_read(MyDatabaseId, me);
 	others = rp_environment_ask(step->node, me, other, P2P_COMPARE_PROFILE);
 	if (others == NIL)
-		ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE), errmsg_internal("%s", other->error),
-				errhint("See replp2p.stat_links."));
+		ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
+				errmsg_internal("%s", other->call.error), errhint("See replp2p.stat_links."));
 	step->has_asked = true;
 	profiles_compare(own, others, &step->result);
 }

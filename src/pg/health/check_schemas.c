@@ -194,7 +194,7 @@ step_try(RpNode *node, bool with_schema)
 		rp_identity_read(MyDatabaseId, me);
 		verdict = step_run(node, me, other, with_schema);
 		if (verdict == RP_SCHEMA_NO_ANSWER)
-			failure_note(node, other->error);
+			failure_note(node, other->call.error);
 	}
 	PG_CATCH();
 	{

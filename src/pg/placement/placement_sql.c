@@ -19,7 +19,7 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
-#include "compare/verify.h"
+#include "compare/verify_sql.h"
 #include "membership/member_name.h"
 #include "membership/setup.h"
 #include "node/workers/worker.h"

@@ -26,7 +26,7 @@
 #include "utils/syscache.h"
 
 #include "compare/repair_sql.h"
-#include "compare/verify.h"
+#include "compare/verify_sql.h"
 #include "membership/setup.h"
 #include "node/lifecycle/at_commit.h"
 #include "query/catalog.h"

@@ -240,7 +240,7 @@ table_pass(Work *work, RpOther *sponsor, RpRangesVisit visit)
 	rp_comparison_begin(&comparison);
 	differing = rp_comparison_ranges(&comparison, sponsor, visit, work);
 	if (differing < 0)
-		rp_join_donor_error(join, sponsor->error);
+		rp_join_donor_error(join, sponsor->call.error);
 	return differing;
 }
 
@@ -250,7 +250,7 @@ rows_replace(const RpSince *since, Work *work)
 {
 	RpJoin *join = since->join;
 	const RpJoinTable *table = since->table;
-	RpOther sponsor = {.id = join->sponsor, .session = join->donor};
+	RpOther sponsor = {.call = {.id = join->sponsor, .session = join->donor}};
 	RpUnsent *unsent = rp_unsent_begin(since);
 
 	strlcpy(sponsor.name, join->sponsor_name, sizeof(sponsor.name));

@@ -7,10 +7,14 @@
  * show the roles of other tenants to all members. A question costs a connection to each member, but
  * only for a role that is new to the group, or that a command alters.
  *
- * A node asks the members to which it has a link. The request lists those that are asked already,
- * and each member passes it on to the others to which it has a link. So the request reaches every
- * member whose changes reach the origin. A member that is down does not answer. If it has an
- * unrelated role of the name, its apply worker stops later (roles.c: rp_roles_guard()).
+ * A node asks all members to which it has a link at once. The request lists those that are asked
+ * already, and each member says whether it has a link to a further one. Such members are then asked
+ * to pass the request on, one after the other: at once, they would ask a further member once for
+ * each path to it. So the request reaches every member whose changes reach the origin. A member
+ *that is down does not answer. If it has an unrelated role of the name, its apply worker stops
+ *later (roles.c: rp_roles_guard()).
+ *
+ * A member with protocol version 1 always passes the request on.
  *
  * The answer has for each member: 16 bytes id; its name and its database as values; u32 flags; u32
  * privilege level.
@@ -34,10 +38,26 @@
 /* The request lists members in its field for the hashes of keys. */
 StaticAssertDecl(P2P_ID_SIZE == P2P_COMPARE_KEY_SIZE, "the id of a member must fit");
 
-static List *neighbors_ask(RpNode *node, const char *name, StringInfo asked);
+struct RpRoleLinks
+{
+	RpNode *node;
+	RpIdentity *me; /* NULL before the first question */
+	List *calls;    /* RpPeerCall, for each member that was asked */
+};
+
+/* A question about one role. */
+typedef struct Asking
+{
+	const char *name;
+	StringInfo asked; /* ids of the members that nobody need ask any more */
+	List *answers;    /* RpRoleAnswer, one for each member */
+} Asking;
+
+static List *neighbors_ask(RpRoleLinks *links, const char *name, StringInfo asked);
+static List *leading_on_find(const List *calls, Asking *asking);
 static List *neighbors_take(RpNode *node, StringInfo asked);
-static void member_ask(RpNode *node, int slot, const P2pCompare *request, StringInfo answer);
-static List *answers_read(const StringInfoData *bytes);
+static void members_ask(const List *calls, P2pCompareWhat what, Asking *asking);
+static List *answers_read(const RpPeerCall *call);
 static RpRoleAnswer *own_answer(RpNode *node, const char *name);
 
 static void
@@ -57,16 +77,47 @@ is_asked(const StringInfoData *asked, const P2pId *member)
 	return false;
 }
 
-List *
-rp_members_ask_role(RpNode *node, const char *name)
+RpRoleLinks *
+rp_role_links_make(RpNode *node)
 {
+	RpRoleLinks *links = palloc0_object(RpRoleLinks);
+
+	links->node = node;
+	return links;
+}
+
+void
+rp_role_links_close(RpRoleLinks *links)
+{
+	rp_peers_close(links->calls);
+}
+
+/* Return the call with which a member was asked before, or else keep the new one. */
+static RpPeerCall *
+call_reuse(RpRoleLinks *links, RpPeerCall *call)
+{
+	ListCell *cell;
+
+	foreach(cell, links->calls)
+	{
+		if (p2p_id_compare(&((RpPeerCall *) lfirst(cell))->id, &call->id) == 0)
+			return lfirst(cell);
+	}
+	links->calls = lappend(links->calls, call);
+	return call;
+}
+
+List *
+rp_members_ask_role(RpRoleLinks *links, const char *name)
+{
+	RpNode *node = links->node;
 	StringInfo asked = makeStringInfo();
 	StringInfo beside = makeStringInfo();
 	List *answers;
 	ListCell *cell;
 
 	asked_add(asked, &node->members[RP_SELF].origin.id);
-	answers = neighbors_ask(node, name, asked);
+	answers = neighbors_ask(links, name, asked);
 	/* the nodes on this server share its roles, but may have to pass the request on */
 	foreach(cell, rp_nodes_beside(node))
 		asked_add(beside, &((RpNode *) lfirst(cell))->members[RP_SELF].origin.id);
@@ -80,36 +131,62 @@ rp_members_ask_role(RpNode *node, const char *name)
 
 /* Return the answers of all members that can be reached from here, except those in `asked`. */
 static List *
-neighbors_ask(RpNode *node, const char *name, StringInfo asked)
+neighbors_ask(RpRoleLinks *links, const char *name, StringInfo asked)
 {
-	P2pCompare *request = palloc0_object(P2pCompare);
-	List *answers = NIL;
-	ListCell *slot;
+	Asking asking = {name, asked, NIL};
+	List *calls = neighbors_take(links->node, asked);
+	ListCell *cell;
 
-	request->what = P2P_COMPARE_ROLE;
-	strlcpy(request->table, name, sizeof(request->table));
-	foreach(slot, neighbors_take(node, asked))
+	if (links->me == NULL)
 	{
-		StringInfo bytes = makeStringInfo();
-		ListCell *cell;
-
-		request->keys = (const uint8 *) asked->data;
-		request->nkeys = (uint32) asked->len / P2P_ID_SIZE;
-		member_ask(node, lfirst_int(slot), request, bytes);
-		foreach(cell, answers_read(bytes))
-		{
-			answers = lappend(answers, lfirst(cell));
-			asked_add(asked, &((RpRoleAnswer *) lfirst(cell))->member);
-		}
+		links->me = rp_secret_alloc(sizeof(RpIdentity));
+		rp_identity_read(MyDatabaseId, links->me);
 	}
-	return answers;
+	foreach(cell, calls)
+		lfirst(cell) = call_reuse(links, lfirst(cell));
+	rp_peers_open(calls, links->me, "replp2p");
+	for (List *left = leading_on_find(calls, &asking); left != NIL;
+		 left = leading_on_find(list_delete_first(left), &asking))
+		members_ask(list_make1(linitial(left)), P2P_COMPARE_ROLE, &asking);
+	return asking.answers;
 }
 
-/* Return the slots of the linked members that are not in `asked`, and add these members to it. */
+/* Ask members for their own answers. Return those that may reach a member that is not asked yet. */
+static List *
+leading_on_find(const List *calls, Asking *asking)
+{
+	List *leading_on = NIL;
+	List *current = NIL;
+	const ListCell *cell;
+
+	foreach(cell, calls)
+	{
+		RpPeerCall *call = lfirst(cell);
+
+		if (call->session == NULL)
+			continue;
+		if (rp_peer_session_protocol(call->session) >= P2P_PROTOCOL_AT_ONCE)
+			current = lappend(current, call);
+		else
+			leading_on = lappend(leading_on, call);
+	}
+	members_ask(current, P2P_COMPARE_OWN_ROLE, asking);
+	foreach(cell, current)
+	{
+		List *own = answers_read(lfirst(cell));
+
+		if (own != NIL && (((RpRoleAnswer *) linitial(own))->flags & RP_ROLE_LEADS_ON) != 0)
+			leading_on = lappend(leading_on, lfirst(cell));
+	}
+	return leading_on;
+}
+
+/* Return an RpPeerCall for each linked member that is not in `asked`, and add these members to it.
+ */
 static List *
 neighbors_take(RpNode *node, StringInfo asked)
 {
-	List *slots = NIL;
+	List *calls = NIL;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	LWLockAcquire(&node->contacts->lock, LW_SHARED);
@@ -124,53 +201,70 @@ neighbors_take(RpNode *node, StringInfo asked)
 		if (member->status != RP_MEMBER_ADMITTED || !is_linked ||
 			is_asked(asked, &member->origin.id))
 			continue;
-		slots = lappend_int(slots, slot);
+		calls = lappend(calls, palloc_object(RpPeerCall));
+		rp_peer_call_set(node, slot, llast(calls));
 		asked_add(asked, &member->origin.id);
 	}
 	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
-	return slots;
+	return calls;
 }
 
-/* Send a request to a member. `answer` remains empty if that fails. */
+/* Keep the answer of a member, unless there is one already. */
 static void
-member_ask(RpNode *node, int slot, const P2pCompare *request, StringInfo answer)
+answer_add(Asking *asking, RpRoleAnswer *answer)
 {
-	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
+	ListCell *cell;
+
+	foreach(cell, asking->answers)
+	{
+		if (p2p_id_compare(&((RpRoleAnswer *) lfirst(cell))->member, &answer->member) == 0)
+			return;
+	}
+	asking->answers = lappend(asking->answers, answer);
+	if (!is_asked(asking->asked, &answer->member))
+		asked_add(asking->asked, &answer->member);
+}
+
+/* Send a request to members that have a session, and keep their answers. */
+static void
+members_ask(const List *calls, P2pCompareWhat what, Asking *asking)
+{
+	/* a member may wait for another one, which has just failed */
+	int64 timeout_ms = 2 * (int64) rp_connect_timeout_s * 1000;
+	P2pCompare *request = palloc0_object(P2pCompare);
 	uint8 *bytes = palloc(P2P_COMPARE_MAX_SIZE);
-	bool is_complete = false;
-	RpPeerSession *session;
-	RpPeerReply reply;
-	const char *part;
-	size_t length;
-	char *error;
+	const ListCell *call;
+	const ListCell *cell;
 	P2pWriter w;
 
-	rp_identity_read(MyDatabaseId, me);
-	session = rp_member_session_open(node, slot, me, "replp2p", &error);
-	if (session == NULL)
-		return;
+	request->what = what;
+	strlcpy(request->table, asking->name, sizeof(request->table));
+	request->keys = (const uint8 *) asking->asked->data;
+	request->nkeys = (uint32) asking->asked->len / P2P_ID_SIZE;
 	p2p_writer_init(&w, bytes, P2P_COMPARE_MAX_SIZE);
 	p2p_put_compare(&w, request);
-	/* that member may wait for another one, which has just failed */
-	rp_peer_session_ask(session, bytes, w.length, 2 * (int64) rp_connect_timeout_s * 1000);
+	foreach(call, calls)
+		rp_peer_session_ask(((RpPeerCall *) lfirst(call))->session, bytes, w.length, timeout_ms);
 	pfree(bytes);
-	while ((reply = rp_peer_answer_next(session, &is_complete, &part, &length, &error)) ==
-		   RP_PEER_REPLY)
-		appendBinaryStringInfo(answer, part, (int) length);
-	if (reply == RP_PEER_FAILED)
-		resetStringInfo(answer);
-	rp_peer_close(session);
+	rp_peers_collect(calls, timeout_ms, P2P_COMPARE_MAX_ANSWER);
+	foreach(call, calls)
+	{
+		foreach(cell, answers_read(lfirst(call)))
+			answer_add(asking, lfirst(cell));
+	}
 }
 
-/* Return a list of RpRoleAnswer *. It ends before an invalid one. */
+/* Return a list of RpRoleAnswer *. It ends before an invalid one, and is empty after a failure. */
 static List *
-answers_read(const StringInfoData *bytes)
+answers_read(const RpPeerCall *call)
 {
 	List *answers = NIL;
 	P2pReader r;
 
-	p2p_reader_init(&r, bytes->data, (size_t) bytes->len);
+	if (call->error != NULL)
+		return NIL;
+	p2p_reader_init(&r, call->answer.data, (size_t) call->answer.len);
 	while (p2p_reader_left(&r) > 0 && list_length(answers) < RP_MAX_MEMBERS)
 	{
 		RpRoleAnswer *answer = palloc_object(RpRoleAnswer);
@@ -192,6 +286,8 @@ rp_serve_role(RpNode *node, const P2pCompare *request, StringInfo reply)
 {
 	StringInfo asked = makeStringInfo();
 	RpRoleAnswer *own = own_answer(node, request->table);
+	RpRoleLinks *links = rp_role_links_make(node);
+	List *further = NIL;
 	RpCopyAnswer out;
 	ListCell *cell;
 
@@ -200,7 +296,12 @@ rp_serve_role(RpNode *node, const P2pCompare *request, StringInfo reply)
 							   (int) request->nkeys * P2P_ID_SIZE);
 	rp_exchange_snapshot_release();
 	rp_answer_begin(&out, node, reply);
-	foreach(cell, lcons(own, neighbors_ask(node, request->table, asked)))
+	if (request->what == P2P_COMPARE_ROLE)
+		further = neighbors_ask(links, request->table, asked);
+	else if (neighbors_take(node, asked) != NIL)
+		own->flags |= RP_ROLE_LEADS_ON;
+	rp_role_links_close(links);
+	foreach(cell, lcons(own, further))
 	{
 		const RpRoleAnswer *answer = lfirst(cell);
 

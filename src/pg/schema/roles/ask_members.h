@@ -20,6 +20,7 @@
 #define RP_ROLE_EXISTS 0x04     /* its server has such a role, which the group has not dropped */
 #define RP_ROLE_ADOPTED 0x08
 #define RP_ROLE_SUPERUSER 0x10
+#define RP_ROLE_LEADS_ON 0x20 /* OWN_ROLE: it has a link to a member that is not asked yet */
 
 /* The answer of one member. */
 typedef struct RpRoleAnswer
@@ -31,13 +32,20 @@ typedef struct RpRoleAnswer
 	RpPrivilegeLevel privilege_level;
 } RpRoleAnswer;
 
+/* The connections for the questions of one command. */
+typedef struct RpRoleLinks RpRoleLinks;
+
+/* Prepare for questions. Connections are opened when needed, in CurrentMemoryContext. */
+RpRoleLinks *rp_role_links_make(RpNode *node);
+void rp_role_links_close(RpRoleLinks *links);
+
 /*
  * Ask the members on other servers about the name of a role. Returns a list of RpRoleAnswer *,
  * which lacks the members that nobody reaches.
  */
-List *rp_members_ask_role(RpNode *node, const char *name);
+List *rp_members_ask_role(RpRoleLinks *links, const char *name);
 
-/* Answer another member's request P2P_COMPARE_ROLE. */
+/* Answer another member's request P2P_COMPARE_ROLE or P2P_COMPARE_OWN_ROLE. */
 void rp_serve_role(RpNode *node, const P2pCompare *request, StringInfo reply);
 
 #endif /* RP_SCHEMA_ROLES_ASK_MEMBERS_H */

@@ -58,6 +58,7 @@ typedef struct Decision
 {
 	List *brought;
 	List *confirmed; /* adopted by hand, and all members have them */
+	List *namesakes; /* RpRoleAnswer * about the name that the command gives; NIL if not asked */
 } Decision;
 
 /* The roles that were suitable for any use, in TopMemoryContext, and since when. */
@@ -85,11 +86,12 @@ says(const RpRoleAnswer *answer, uint32 flag)
 }
 
 void
-rp_roles_bring(const RpOutgoing *command)
+rp_roles_bring(RpOutgoing *command)
 {
 	Decision decision = decision_make(command);
 	ListCell *cell;
 
+	command->namesakes = decision.namesakes;
 	foreach(cell, list_concat_copy(decision.brought, decision.confirmed))
 		rp_role_adopt(command->node, lfirst_oid(cell));
 	foreach(cell, decision.brought)
@@ -119,6 +121,9 @@ decision_make(const RpOutgoing *command)
 	List *delegated = rp_roles_existing(rp_command_delegated_roles(statement), command->role);
 	List *altered = rp_roles_existing(rp_command_roles(statement), InvalidOid);
 	List *roles = rp_roles_existing(named, command->role);
+	const char *new_name = rp_command_new_role_name(statement);
+	RpRoleLinks *links = rp_role_links_make(command->node);
+	bool is_connected = false;
 	Decision decision = {0};
 
 	/* the list grows meanwhile */
@@ -133,7 +138,8 @@ decision_make(const RpOutgoing *command)
 		if (is_known(&need) || list_member_oid(decision.brought, role))
 			continue;
 		need.name = GetUserNameFromId(role, false);
-		need.answers = rp_members_ask_role(command->node, need.name);
+		need.answers = rp_members_ask_role(links, need.name);
+		is_connected = true;
 		if (need_decide(&need, &decision))
 		{
 			List *parents = parents_of(role);
@@ -142,6 +148,10 @@ decision_make(const RpOutgoing *command)
 			altered = list_concat(altered, parents);
 		}
 	}
+	/* rp_new_role_check() would have to connect again */
+	if (is_connected && new_name != NULL)
+		decision.namesakes = rp_members_ask_role(links, new_name);
+	rp_role_links_close(links);
 	return decision;
 }
 
@@ -402,9 +412,17 @@ void
 rp_new_role_check(const RpOutgoing *command, bool on_request)
 {
 	const char *name = rp_command_new_role_name(command->statement);
+	List *answers = command->namesakes;
 	ListCell *cell;
 
-	foreach(cell, name != NULL ? rp_members_ask_role(command->node, name) : NIL)
+	if (name != NULL && answers == NIL)
+	{
+		RpRoleLinks *links = rp_role_links_make(command->node);
+
+		answers = rp_members_ask_role(links, name);
+		rp_role_links_close(links);
+	}
+	foreach(cell, answers)
 	{
 		const RpRoleAnswer *answer = lfirst(cell);
 		bool runs_it = on_request || says(answer, RP_ROLE_REPLICATES);

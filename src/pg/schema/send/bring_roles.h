@@ -13,7 +13,7 @@
  * Adopt and send the roles that a command needs. Raises an ERROR if a member can neither get nor
  * use one of them. Call this with the schema lock, before the row of the command is inserted.
  */
-void rp_roles_bring(const RpOutgoing *command);
+void rp_roles_bring(RpOutgoing *command);
 
 /* Only raise the ERROR of rp_roles_bring(). */
 void rp_roles_bring_check(const RpOutgoing *command);

@@ -67,6 +67,7 @@ typedef struct RpOutgoing
 	Datum settings;
 	Datum stored_values; /* or 0: there are none */
 	Datum roles;         /* from rp_identities_of(), or 0: not known yet */
+	List *namesakes;     /* answers of the members about the name that it gives to a role */
 	bool brings_role;    /* bring_roles.c has made it for another command */
 	Oid table_schema;    /* in which CREATE TABLE AS has announced its table, or InvalidOid */
 	bool has_written;    /* its functions have written to a replicated table during a rewrite */
