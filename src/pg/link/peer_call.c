@@ -148,8 +148,9 @@ rp_peer_session_is_open(RpPeerSession *session)
 	return session->link->state == RP_LINK_READY;
 }
 
-void
-rp_peer_session_timeout_set(RpPeerSession *session, int64 timeout_ms)
+/* Let the running request fail after timeout_ms without progress from now on. */
+static void
+timeout_set(RpPeerSession *session, int64 timeout_ms)
 {
 	RpLink *link = session->link;
 
@@ -455,7 +456,7 @@ rp_peers_collect(const List *calls, int64 timeout_ms, size_t max_length)
 		Assert(call->session->link->state == RP_LINK_BUSY);
 		call->error = NULL;
 		initStringInfo(&call->answer);
-		rp_peer_session_timeout_set(call->session, timeout_ms);
+		timeout_set(call->session, timeout_ms);
 		asked = lappend(asked, call);
 	}
 	calls_await(asked, max_length);

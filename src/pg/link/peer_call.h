@@ -73,11 +73,6 @@ void rp_peer_session_watch(RpPeerSession *session, bool (*is_lost)(void *arg), v
  * request may be running.
  */
 bool rp_peer_session_is_open(RpPeerSession *session);
-/*
- * Change the timeout of the running request: from now on it fails after timeout_ms without
- * progress.
- */
-void rp_peer_session_timeout_set(RpPeerSession *session, int64 timeout_ms);
 
 /* The result of waiting for the next reply to a request. */
 typedef enum RpPeerReply
