@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "group.h"
+#include "lines.h"
 #include "random.h"
 #include "succession.h"
 
@@ -18,6 +19,7 @@
 #define ROUND_US 150000
 #define HEALING_ROUNDS 200
 #define SUCCESSION_SEEDS 32 /* one in so many also runs a history of succession.c */
+#define LINES_SEEDS 64 /* or one of lines.c */
 
 static Group group;
 static Group *const g = &group;
@@ -280,6 +282,8 @@ seed_run(uint64_t seed)
 		heal();
 	if (g->wrong == NULL && seed % SUCCESSION_SEEDS == 0)
 		succession_run(g, seed);
+	if (g->wrong == NULL && seed % LINES_SEEDS == 1)
+		lines_run(g, seed);
 }
 
 static void
