@@ -701,7 +701,7 @@ rp_capture_publish(RpCapture *capture)
 		return;
 	}
 	ConditionVariableBroadcast(&node->progress->applied_cv);
-	if (pg_atomic_read_u32(&node->leadership->is_alone) != 0)
+	if (pg_atomic_read_u32(&node->leadership->is_alone) != 0 || node->leadership->follows_batches)
 		rp_worker_wake(node, RP_WORKER_LEADER);
 	pg_memory_barrier();
 	if (node->contacts->is_pushing)

@@ -132,12 +132,16 @@ static void
 majority_confirm(RpNode *leader)
 {
 	int64 began_us = rp_monotonic_us();
+	bool is_woken = false;
 
 	while (rp_leads_with_lease(leader, rp_election(leader)) &&
 		   rp_outcome(leader)->confirmed_us < began_us)
 	{
 		pg_atomic_write_u64(&leader->leadership->asks_until_us,
 							(uint64) rp_monotonic_us() + ASK_US);
+		if (!is_woken)
+			rp_worker_wake(leader, RP_WORKER_LEADER);
+		is_woken = true;
 		(void) rp_sleep_on(&leader->leadership->chosen_cv, RP_NO_DEADLINE, LOOK_MS,
 						   RP_WAIT_ELECTION);
 	}

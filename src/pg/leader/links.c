@@ -1,37 +1,28 @@
 /*
  * links.c
- *	  The leader worker's links, and when it sends a vote message on each.
+ *	  The leader worker's links, on which it sends vote messages.
  *
- * All nodes keep their links, since clients may take all connections when the leader fails. But
- * only a leader, and a node that hears none, send more than one request in a lease:
- *
- *	  news			 A new term or election state is sent at once.
- *	  commits		 A leader asks a voter again as soon as its last vote is chosen. That request
- *					 waits there for the next batch (serve.c). An earlier one would delay the news
- *					 of what is chosen, and could choose nothing sooner.
- *	  otherwise		 The interval grows with the age of the last news, up to a heartbeat.
+ * All nodes keep their links, since clients may take all connections when the leader fails.
+ * core/p2p_canvass.c says when a request is due, and to which request a reply belongs.
  */
 #include "postgres.h"
 
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
+#include "p2p_canvass.h"
+
 #include "leader/links.h"
 #include "link/link_set.h"
+#include "node/progress/contacts.h"
 #include "support/monotonic.h"
-
-#define HEARTBEATS_PER_LEASE 20
-#define SHORTEST_INTERVAL_US 4000
 
 typedef struct Member
 {
 	RpLink *link; /* NULL = none */
 	P2pOrigin origin;
-	int number;        /* in the set */
-	int64 sent_us;     /* of the last request */
-	int64 answered_us; /* when the request of the last reply was sent */
-	uint64 voted_term; /* in the last reply; 0 = it had no vote, or was no vote message */
-	uint64 length;
+	int number; /* in the set */
+	P2pCanvass canvass;
 } Member;
 
 static Member members[RP_MAX_MEMBERS];
@@ -105,68 +96,84 @@ news_note(const P2pVoteMessage *vote_message, int64 now_us)
 	memcpy(news, now, sizeof(news));
 }
 
-static bool
-awaits_next_vote(const Member *member, const P2pVoteMessage *vote_message)
+/* Send a request to a member if one is due. Returns when the next one is. */
+static int64
+request_send(Member *member, const P2pCanvassFacts *facts, P2pVoteMessage *vote_message)
 {
-	const P2pTermRecord *record = &vote_message->record;
+	if (p2p_canvass_due_us(&member->canvass, facts, vote_message) <= facts->now_us)
+	{
+		StringInfoData request;
 
-	return vote_message->state == P2P_ELECTION_LEADING && member->voted_term == record->promised &&
-		   p2p_record_is_chosen(record) &&
-		   member->length <= p2p_vector_get(&record->chosen, &record->config.leader);
+		p2p_canvass_send(&member->canvass, facts, vote_message);
+		initStringInfo(&request);
+		rp_vote_message_write(&request, vote_message);
+		rp_link_queue(member->link, request.data, request.len, facts->lease_us / 1000);
+	}
+	return p2p_canvass_due_us(&member->canvass, facts, vote_message);
 }
 
 int64
 rp_vote_messages_send(RpNode *node, P2pVoteMessage *vote_message, bool speaks, int64 lease_us)
 {
-	int64 now_us = rp_monotonic_us();
-	int64 heartbeat_us = lease_us / HEARTBEATS_PER_LEASE;
-	int64 interval_us;
-	uint32 wait_ms = rp_majority_is_asked(node) ? 1 : (uint32) (heartbeat_us / 1000);
+	P2pCanvassFacts facts = {.now_us = rp_monotonic_us(),
+							 .lease_us = lease_us,
+							 .speaks = speaks,
+							 .is_asked = rp_majority_is_asked(node)};
+	int64 next_us = facts.now_us + lease_us;
+	bool follows_batches = false;
 
 	links_follow(node, vote_message != NULL);
 	if (vote_message == NULL)
 	{
 		news[0] = 0;
-		return now_us + lease_us;
+		return next_us;
 	}
-	news_note(vote_message, now_us);
-	interval_us =
-		!speaks ? lease_us : Min(Max((now_us - news_us) / 4, SHORTEST_INTERVAL_US), heartbeat_us);
-	for (Member *member = members; member < members + nmembers; member++)
+	news_note(vote_message, facts.now_us);
+	facts.news_us = news_us;
+	for (int slot = 0; slot < nmembers; slot++)
 	{
-		bool waits = awaits_next_vote(member, vote_message);
-		StringInfoData request;
+		int64 due_us;
 
-		if (member->link == NULL || member->link->state != RP_LINK_READY ||
-			(!waits && (member->sent_us >= news_us || !speaks) &&
-			 now_us < member->sent_us + interval_us / 2))
+		if (members[slot].link == NULL || !rp_link_is_open(members[slot].link))
 			continue;
-		vote_message->wait_ms = waits ? wait_ms : 0;
-		vote_message->known_length = member->length;
-		initStringInfo(&request);
-		rp_vote_message_write(&request, vote_message);
-		member->sent_us = now_us;
-		rp_link_send(member->link, request.data, request.len, lease_us / 1000);
+		facts.rtt_us = ((volatile RpContact *) &node->contacts->members[slot])->rtt_us;
+		follows_batches |= vote_message->leads && facts.rtt_us >= P2P_CANVASS_DISTANT_US;
+		due_us = request_send(&members[slot], &facts, vote_message);
+		next_us = Min(next_us, due_us);
 	}
-	return now_us + interval_us;
+	node->leadership->follows_batches = follows_batches;
+	return next_us;
 }
 
 static void
 reply_take(RpNode *node, Member *member)
 {
 	static P2pVoteMessage reply;
-	P2pElector *e;
+	StringInfo bytes = &member->link->reply;
+	P2pElector *e =
+		rp_vote_message_read(node, bytes->data, bytes->len, &reply) ? rp_vote_begin(node) : NULL;
+	int64 sent_us = p2p_canvass_hear(&member->canvass, e != NULL ? &reply : NULL);
 
-	member->answered_us = member->sent_us;
-	member->voted_term = 0;
-	if (!rp_vote_message_read(node, member->link->reply.data, member->link->reply.len, &reply) ||
-		(e = rp_vote_begin(node)) == NULL)
+	if (e == NULL)
 		return;
-	p2p_terms_hear(e, &member->origin, &reply, member->sent_us);
+	p2p_terms_hear(e, &member->origin, &reply, sent_us);
 	rp_vote_end(node);
-	member->voted_term = reply.record.config.term;
-	member->length = reply.length;
 	node->leadership->priorities[member - members] = 1 + reply.priority;
+}
+
+/* Take all replies that have arrived. */
+static void
+link_continue(RpNode *node, Member *member)
+{
+	RpLink *link = member->link;
+
+	rp_link_backoff_shorten(link);
+	for (bool is_ready = rp_linkset_ready(set, member->number);
+		 rp_link_step(link, is_ready) == RP_LINK_REPLIED; is_ready = false)
+		reply_take(node, member);
+	if (!rp_link_is_open(link))
+		p2p_canvass_break(&member->canvass);
+	Assert(member->canvass.nopen == link->queued);
 }
 
 void
@@ -189,11 +196,8 @@ rp_vote_messages_receive(RpNode *node, int64 until_us)
 	rp_linkset_wait(set, timeout_ms);
 	for (Member *member = members; member < members + nmembers; member++)
 	{
-		if (member->link == NULL)
-			continue;
-		rp_link_backoff_shorten(member->link);
-		if (rp_link_step(member->link, rp_linkset_ready(set, member->number)) == RP_LINK_REPLIED)
-			reply_take(node, member);
+		if (member->link != NULL)
+			link_continue(node, member);
 	}
 }
 
@@ -202,7 +206,7 @@ rp_vote_messages_are_answered(void)
 {
 	for (const Member *member = members; member < members + nmembers; member++)
 	{
-		if (member->link != NULL && rp_link_is_open(member->link) && member->answered_us < news_us)
+		if (member->link != NULL && rp_link_is_open(member->link) && member->canvass.answered_us < news_us)
 			return false;
 	}
 	return true;

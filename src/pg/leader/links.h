@@ -1,6 +1,6 @@
 /*
  * links.h
- *	  The leader worker's links, and when it sends a vote message on each.
+ *	  The leader worker's links, on which it sends vote messages.
  */
 #ifndef RP_LEADER_LINKS_H
 #define RP_LEADER_LINKS_H

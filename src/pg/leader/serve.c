@@ -14,7 +14,8 @@
  *	  lisbon	gossip flushes berlin's transaction 42; the reply leaves with length = 42
  *	  berlin	sends the next request, which says that 42 is chosen if a majority has it now
  *
- * If no transaction arrives within the request's wait_ms, the reply leaves with the old length.
+ * If no transaction arrives within the request's wait_ms, the reply leaves with the old length. A
+ * distant leader sends further requests meanwhile (core/p2p_canvass.c).
  *
  * A request can also carry an "order" of an operator, such as "lisbon shall lead" (P2pOrder).
  *

@@ -43,6 +43,7 @@ tenure_end(int code, Datum arg)
 
 	LWLockReleaseAll();
 	node->leadership->is_silent = false;
+	node->leadership->follows_batches = false;
 	node->leadership->probe_address.salen = 0;
 	if (!PostmasterIsAlive())
 		return;

@@ -3,8 +3,8 @@
  *	  A connection to one peer, from the client's side. link.h has the states and the interface.
  *
  * Each message is sent by CALL replp2p.exchange($1). This statement is prepared once for each
- * connection, and its argument and result are binary. A connection runs one statement at a time, so
- * at most one request is open. Four rules:
+ * connection, and its argument and result are binary. A connection runs one statement at a time. So
+ * one request is open, or several in libpq's pipeline mode, whose replies come in order. Four rules:
  *
  * - Nothing blocks. Threads of the C library look up host names (host_names.c), and the connection
  *   is non-blocking. Connecting has a deadline. A request fails if it makes no progress for some
@@ -138,6 +138,7 @@ link_close(RpLink *link)
 	link->flushing = false;
 	link->streams = false;
 	link->replied = false;
+	link->queued = 0;
 	link->pause_us = 0;
 	link->unproven = 0;
 	link->state = RP_LINK_IDLE;
@@ -488,6 +489,23 @@ rp_link_stream(RpLink *link, const void *request, size_t length, int64 timeout_m
 	link_send_request(link, request, length, timeout_ms, true);
 }
 
+/* Seal and send a request, although earlier ones may be open. */
+void
+rp_link_queue(RpLink *link, const void *request, size_t length, int64 timeout_ms)
+{
+	int64 deadline_us = link->queued > 0 ? link->deadline_us : PG_INT64_MAX;
+
+	Assert(!link->replied && (link->queued > 0 || link->state == RP_LINK_READY));
+	if (!PQenterPipelineMode(link->conn))
+		deadline_us = 0;
+	link->queued++;
+	link_send_request(link, request, length, timeout_ms, false);
+	/* without a Sync of its own, a CALL would run in a transaction block */
+	if (!PQpipelineSync(link->conn) || !link_flush_output(link))
+		deadline_us = 0;
+	link->deadline_us = Min(link->deadline_us, deadline_us); /* sending is no progress */
+}
+
 /* Seal and send a request; streams: it may have several replies. */
 static void
 link_send_request(RpLink *link, const void *request, size_t length, int64 timeout_ms, bool streams)
@@ -498,7 +516,7 @@ link_send_request(RpLink *link, const void *request, size_t length, int64 timeou
 	size_t frame_length;
 
 	Assert(link->session.state == P2P_SESSION_OPEN);
-	Assert(link->state == RP_LINK_READY);
+	Assert(link->state == RP_LINK_READY || link->queued > 0);
 	if (link->reply.maxlen > REPLY_KEEP_BYTES)
 	{
 		MemoryContext old = MemoryContextSwitchTo(link->context);
@@ -624,13 +642,13 @@ link_collect_results(RpLink *link, bool *complete)
 			*complete = true;
 			return true;
 		}
-		if (link->result == NULL)
+		if (link->result == NULL && status != PGRES_PIPELINE_SYNC)
 			link->result = result;
 		else
 			PQclear(result);
 		if (status == PGRES_SINGLE_TUPLE && link->result == result)
 			return true;
-		if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK && status != PGRES_FATAL_ERROR)
+		if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK && status != PGRES_FATAL_ERROR && status != PGRES_PIPELINE_SYNC)
 			return false;
 	}
 	return true;
@@ -751,7 +769,8 @@ link_take_frame(RpLink *link, const void *bytes, size_t length)
 	else
 		appendBinaryStringInfo(&link->reply, (const char *) message.bytes, (int) message.length);
 	link->unproven = 0;
-	if (link->streams)
+	link->queued -= link->queued > 0;
+	if (link->streams || link->queued > 0)
 		link->replied = true;
 	else
 		link->state = RP_LINK_READY;

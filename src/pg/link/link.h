@@ -1,7 +1,7 @@
 /*
  * link.h
  *	  A connection to one peer, from the client's side: an asynchronous libpq connection, a
- *	  handshake on it, and then one sealed request at a time.
+ *	  handshake on it, and then sealed requests.
  *
  *	  IDLE --due--> RESOLVING -> CONNECTING -> CHECKING -> PREPARING -> GREETING -> READY <-> BUSY
  *	    ^               |            |            |            |           |          |        |
@@ -97,6 +97,7 @@ typedef struct RpLink
 	int64 pause_us;    /* monotonic: a BUSY link reads nothing before this time; 0 = no pause */
 	int64 timeout_us;  /* timeout of a step that makes no progress */
 	uint64 unproven;   /* about how many bytes have arrived since the last valid reply */
+	uint32 queued; /* open requests of rp_link_queue() */
 	int attempts;
 } RpLink;
 
@@ -143,6 +144,12 @@ void rp_link_send(RpLink *link, const void *request, size_t length, int64 timeou
  * rp_link_step() again even if the socket is not ready.
  */
 void rp_link_stream(RpLink *link, const void *request, size_t length, int64 timeout_ms);
+/*
+ * Send a request like rp_link_send(), also if the link is BUSY. All requests of the link must be
+ * sent this way. Each gets one reply, in their order, unless the link fails. After each reply, call
+ * rp_link_step() again before sending, even if the socket is not ready.
+ */
+void rp_link_queue(RpLink *link, const void *request, size_t length, int64 timeout_ms);
 /*
  * Stop reading from a BUSY link until until_us (monotonic). Meanwhile, the peer can send only as
  * much as the socket buffers hold.

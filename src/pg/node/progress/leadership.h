@@ -53,6 +53,7 @@ typedef struct RpLeadership
 
 	/* Writer of these: the leader worker. */
 	volatile bool is_silent; /* the server has not answered a new connection for a lease */
+	volatile bool follows_batches; /* it sends a request after each batch: wake it */
 	SockAddr probe_address;  /* from which leader/probe.c connects; salen 0 = none */
 	volatile uint32 priorities[RP_MAX_MEMBERS]; /* 1 + that of a peer's last reply; 0 = none */
 
