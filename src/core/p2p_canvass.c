@@ -130,7 +130,8 @@ p2p_canvass_send(P2pCanvass *c, const P2pCanvassFacts *facts, P2pVoteMessage *re
 	request->known_length = c->length;
 	if (awaits_next_batch(c, facts, request))
 		c->wait_us = facts->is_asked ? 1000 : facts->lease_us / HEARTBEATS_PER_LEASE;
-	else if (facts->rtt_us >= P2P_CANVASS_DISTANT_US && is_voter(c, request) && c->length < request->length)
+	else if (facts->rtt_us >= P2P_CANVASS_DISTANT_US && is_voter(c, request) &&
+			 c->length < request->length)
 	{
 		c->wait_us = distant_wait_us(c, facts);
 		request->known_length = request->length - 1;

@@ -38,7 +38,7 @@ typedef struct Connection
 static Group *g;
 static Random dice;
 static Connection connections[N][N];
-static int64_t delay_us[N][N];            /* from one node to another */
+static int64_t delay_us[N][N];             /* from one node to another */
 static int64_t committed_us[LOG_SIZE + 1]; /* of node 0 */
 
 static int

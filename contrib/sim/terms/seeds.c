@@ -19,7 +19,7 @@
 #define ROUND_US 150000
 #define HEALING_ROUNDS 200
 #define SUCCESSION_SEEDS 32 /* one in so many also runs a history of succession.c */
-#define LINES_SEEDS 64 /* or one of lines.c */
+#define LINES_SEEDS 64      /* or one of lines.c */
 
 static Group group;
 static Group *const g = &group;

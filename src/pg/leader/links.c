@@ -206,7 +206,8 @@ rp_vote_messages_are_answered(void)
 {
 	for (const Member *member = members; member < members + nmembers; member++)
 	{
-		if (member->link != NULL && rp_link_is_open(member->link) && member->canvass.answered_us < news_us)
+		if (member->link != NULL && rp_link_is_open(member->link) &&
+			member->canvass.answered_us < news_us)
 			return false;
 	}
 	return true;

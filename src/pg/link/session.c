@@ -6,13 +6,16 @@
 
 #include "executor/spi.h"
 #include "libpq/pqformat.h"
+#include "miscadmin.h"
 #include "storage/lock.h"
 #include "storage/proc.h"
 
 #include "p2p_session.h"
 
+#include "link/headroom.h"
 #include "link/libpq_server.h"
 #include "link/session.h"
+#include "node/progress/leadership.h"
 #include "node/subjects/stats.h"
 
 #define DATA_ROW 'D' /* message type of the protocol between servers and clients */
@@ -65,6 +68,8 @@ rp_exchange_seal(RpNode *node, const void *plain, size_t plain_length)
 		elog(ERROR, "could not seal a reply");
 	SET_VARSIZE(reply, VARHDRSZ + length);
 	pg_atomic_fetch_add_u64(&node->stats->bytes_sent, length);
+	if (rp_election_runs(node) && MyProcPort != NULL)
+		rp_headroom_keep(MyProcPort->sock, length);
 	return reply;
 }
 

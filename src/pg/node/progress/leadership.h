@@ -52,9 +52,9 @@ typedef struct RpLeadership
 	volatile bool is_in_service;    /* since its start, it has stopped waiting for the leader */
 
 	/* Writer of these: the leader worker. */
-	volatile bool is_silent; /* the server has not answered a new connection for a lease */
+	volatile bool is_silent;       /* the server has not answered a new connection for a lease */
 	volatile bool follows_batches; /* it sends a request after each batch: wake it */
-	SockAddr probe_address;  /* from which leader/probe.c connects; salen 0 = none */
+	SockAddr probe_address;        /* from which leader/probe.c connects; salen 0 = none */
 	volatile uint32 priorities[RP_MAX_MEMBERS]; /* 1 + that of a peer's last reply; 0 = none */
 
 	/* For leader/ids_work.c. */
