@@ -21,22 +21,39 @@
 #define AWAITED_FILE "terms.awaited"
 #define LOOK_MS 100
 
-static bool
-message_ask(RpNode *node, RpPeerSession *session, P2pVoteMessage *vote_message)
+static int64
+timeout_ms(void)
+{
+	return rp_connect_timeout_s * INT64CONST(1000);
+}
+
+static void
+request_send(RpPeerSession *session, const P2pVoteMessage *vote_message)
 {
 	StringInfoData request;
+
+	if (session == NULL || !rp_peer_session_is_open(session))
+		return;
+	initStringInfo(&request);
+	rp_vote_message_write(&request, vote_message);
+	rp_peer_session_ask(session, request.data, request.len, timeout_ms());
+	pfree(request.data);
+}
+
+static bool
+reply_receive(RpNode *node, RpPeerSession *session, P2pVoteMessage *vote_message)
+{
 	StringInfoData reply;
-	char *error = NULL;
+	char *error;
 	bool has_answered;
 
-	initStringInfo(&request);
+	if (session == NULL)
+		return false;
+	/* the wait for another member may have used up the time */
+	rp_peer_session_timeout_set(session, timeout_ms());
 	initStringInfo(&reply);
-	rp_vote_message_write(&request, vote_message);
-	has_answered = session != NULL && rp_peer_session_is_open(session) &&
-				   rp_peer_session_call(session, request.data, request.len,
-										rp_connect_timeout_s * INT64CONST(1000), &reply, &error) &&
+	has_answered = rp_peer_session_reply(session, &reply, &error) &&
 				   rp_vote_message_read(node, reply.data, reply.len, vote_message);
-	pfree(request.data);
 	pfree(reply.data);
 	return has_answered;
 }
@@ -82,10 +99,17 @@ rp_poll_round(RpNode *node, const List *poll, P2pOrder order, const P2pOrigin *o
 		polled->vote_message.order = order;
 		if (ordered != NULL)
 			polled->vote_message.ordered = *ordered;
+		request_send(polled->session, &polled->vote_message);
+	}
+	/* all members get the request at once, because an order lapses after a third of a lease */
+	foreach(cell, poll)
+	{
+		RpPolled *polled = lfirst(cell);
+
 		polled->has_answered =
 			polled->slot == RP_SELF
 				? rp_vote_message_answer(node, &polled->origin, &polled->vote_message)
-				: message_ask(node, polled->session, &polled->vote_message);
+				: reply_receive(node, polled->session, &polled->vote_message);
 	}
 }
 
@@ -107,7 +131,8 @@ rp_configuration_learn(RpNode *node, RpPeerSession *sponsor)
 {
 	P2pVoteMessage *vote_message = palloc0_object(P2pVoteMessage);
 
-	if (!message_ask(node, sponsor, vote_message))
+	request_send(sponsor, vote_message);
+	if (!reply_receive(node, sponsor, vote_message))
 		ereport(ERROR, errcode(ERRCODE_CONNECTION_EXCEPTION),
 				errmsg("the sponsor does not say whether the group has a leader"),
 				errhint("The join is retried automatically. See replp2p.health() there."));

@@ -188,6 +188,19 @@ reply_next(RpPeerSession *session, const void **bytes, size_t *length, char **er
 	return RP_PEER_FAILED;
 }
 
+bool
+rp_peer_session_reply(RpPeerSession *session, StringInfo reply, char **error)
+{
+	const void *bytes;
+	size_t length;
+
+	*error = NULL;
+	if (reply_next(session, &bytes, &length, error) != RP_PEER_REPLY)
+		return false;
+	appendBinaryStringInfo(reply, bytes, (int) length);
+	return reply_next(session, &bytes, &length, error) == RP_PEER_DONE;
+}
+
 /* Read the start of a part of an answer. If it is an ERROR message, copy its text. */
 static bool
 part_open(P2pReader *r, bool *complete, char **error)

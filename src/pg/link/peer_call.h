@@ -64,6 +64,11 @@ bool rp_peer_session_call(RpPeerSession *session, const void *request, size_t le
 void rp_peer_session_ask(RpPeerSession *session, const void *request, size_t length,
 						 int64 timeout_ms);
 /*
+ * Wait for the only reply to the request of rp_peer_session_ask(), and append it to `reply`. On
+ * failure, return false; *error is NULL if there is another number of replies.
+ */
+bool rp_peer_session_reply(RpPeerSession *session, StringInfo reply, char **error);
+/*
  * Install a callback that can end the wait for a reply. While the session waits, it calls
  * is_lost(arg) at least once a second. If the callback returns true, the request fails.
  */
