@@ -35,9 +35,9 @@
  * immediately do not need it. Only COPY and FETCH run in a transaction block, to keep their
  * snapshots.
  *
- * No timeout ends a long poll or the connection of an idle peer (link/host_names.c). The backend
- * does not log the sealed bytes that members send. A shutdown ends the session only when the node
- * has handed over its last commits (node/lifecycle/shutdown.c).
+ * No timeout ends a long poll or the connection of an idle peer, unless it has vanished
+ *(watchdog.c). The backend does not log the sealed bytes that members send. A shutdown ends the
+ *session only when the node has handed over its last commits (node/lifecycle/shutdown.c).
  */
 #include "postgres.h"
 
@@ -62,6 +62,7 @@
 #include "compare/schema_objects.h"
 #include "compare/serve.h"
 #include "exchange/refusals.h"
+#include "exchange/watchdog.h"
 #include "gossip/push.h"
 #include "gossip/serve.h"
 #include "join/admission/admission.h"
@@ -182,6 +183,7 @@ rp_exchange(PG_FUNCTION_ARGS)
 	}
 	rp_call_holds_snapshot = !rp_copy_is_open() && !rp_fetch_is_open();
 	rp_transaction_timeout_disable();
+	rp_watchdog_start();
 	commit_locally();
 	rp_shutdown_enter_peer();
 	leave_if_stopped(rp_node_find(MyDatabaseId));

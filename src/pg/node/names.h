@@ -48,6 +48,12 @@ void rp_slot_name(Oid dboid, char *name, size_t size);
 /* The application_name of the pg_dump session that reads the schema for a joining node. */
 #define RP_DUMP_APPLICATION "replp2p join schema"
 
+/* Both ends give up a connection on which no packet is answered for so long: 15 s + 6 * 5 s. */
+#define RP_VANISHED_MS 45000
+#define RP_KEEPALIVE_IDLE_S "15"
+#define RP_KEEPALIVE_INTERVAL_S "5"
+#define RP_KEEPALIVE_COUNT "6"
+
 /*
  * The sessions of peers and of our pg_dump override what is stored for their database or role.
  * Every version of the server must know these options, so exchange/exchange.c turns
@@ -57,6 +63,9 @@ void rp_slot_name(Oid dboid, char *name, size_t size);
 	"-c search_path=pg_catalog,pg_temp -c role=none -c statement_timeout=0 -c lock_timeout=0" \
 	" -c idle_in_transaction_session_timeout=0 -c idle_session_timeout=0" \
 	" -c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed" \
-	" -c standard_conforming_strings=on -c quote_all_identifiers=off -c exit_on_error=off"
+	" -c standard_conforming_strings=on -c quote_all_identifiers=off -c exit_on_error=off" \
+	" -c tcp_keepalives_idle=" RP_KEEPALIVE_IDLE_S \
+	" -c tcp_keepalives_interval=" RP_KEEPALIVE_INTERVAL_S \
+	" -c tcp_keepalives_count=" RP_KEEPALIVE_COUNT
 
 #endif /* RP_NODE_NAMES_H */

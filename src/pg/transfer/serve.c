@@ -275,9 +275,6 @@ session_prepare(const P2pCopy *copy)
 	SetConfigOption("idle_in_transaction_session_timeout", "0", PGC_USERSET, PGC_S_SESSION);
 	SetConfigOption("idle_session_timeout", "0", PGC_USERSET, PGC_S_SESSION);
 	SetConfigOption("jit", "off", PGC_USERSET, PGC_S_SESSION); /* the lists only look expensive */
-	/* if the joining node's machine is gone, notice it within minutes */
-	if (tcp_keepalives_idle == 0)
-		SetConfigOption("tcp_keepalives_idle", "60", PGC_USERSET, PGC_S_SESSION);
 	/* the joining node parses our statements, and compares our names with its own */
 	SetConfigOption("standard_conforming_strings", "on", PGC_USERSET, PGC_S_OVERRIDE);
 	SetConfigOption("quote_all_identifiers", "off", PGC_USERSET, PGC_S_OVERRIDE);
