@@ -5,6 +5,7 @@
 #include "postgres_fe.h"
 
 #include <poll.h>
+#include <sys/socket.h>
 
 #include "connection.h"
 
@@ -12,6 +13,8 @@
 #define STATUS_POOLER PGRES_NONFATAL_ERROR
 
 #define CONNECT_TIMEOUT_S "3"
+/* Connecting goes on while the server answers within this time. */
+#define CONNECT_STEP_MS 2500
 #define QUERY_TIMEOUT_MS 4000
 
 /* As pg_monitor, even a superuser sees no text that quotes a row. */
@@ -106,8 +109,64 @@ dsn_for_member(const char *own, const char *member)
 		free(value);
 	}
 	primary_require(&dsn);
-	dsn_append(&dsn, "connect_timeout", CONNECT_TIMEOUT_S);
 	return dsn.data;
+}
+
+/* Return whether the user has set a limit: in the dsn, the environment, or a service file. */
+static bool
+has_timeout(PGconn *conn)
+{
+	PQconninfoOption *parts = PQconninfo(conn);
+	bool has = false;
+
+	for (const PQconninfoOption *part = parts; part != NULL && part->keyword != NULL; part++)
+		has |= part->val != NULL && strcmp(part->keyword, "connect_timeout") == 0;
+	PQconninfoFree(parts);
+	return has;
+}
+
+/* Connect while there is progress. Returns false if a silent server has prevented that. */
+static bool
+connection_continue(PGconn *conn)
+{
+	PostgresPollingStatusType want = PGRES_POLLING_WRITING;
+	bool was_silent = false;
+
+	while (want != PGRES_POLLING_OK && PQstatus(conn) != CONNECTION_BAD)
+	{
+		struct pollfd socket = {PQsocket(conn), want == PGRES_POLLING_READING ? POLLIN : POLLOUT};
+
+		if (poll(&socket, 1, CONNECT_STEP_MS) <= 0)
+		{
+			/* if TCP has not connected yet, libpq then tries the next address */
+			if (PQstatus(conn) != CONNECTION_STARTED || shutdown(socket.fd, SHUT_RDWR) != 0)
+				return false;
+			was_silent = true;
+		}
+		want = PQconnectPoll(conn);
+	}
+	return want == PGRES_POLLING_OK || !was_silent;
+}
+
+/*
+ * libpq's own limit covers all round trips, of which TLS and SCRAM need seven. But only with that
+ * limit does libpq pass over a server that hangs, and report a timeout. So it is the last resort.
+ */
+PGconn *
+connection_open(const char *dsn, const char *timeout_s)
+{
+	const char *keywords[] = {"connect_timeout", "dbname", NULL};
+	const char *values[] = {NULL, dsn, NULL};
+	PGconn *conn = PQconnectStartParams(keywords, values, true);
+
+	if (!has_timeout(conn))
+	{
+		if (connection_continue(conn))
+			return conn;
+		values[0] = timeout_s;
+	}
+	PQfinish(conn);
+	return PQconnectdbParams(keywords, values, true);
 }
 
 const char *
@@ -217,11 +276,9 @@ reader_prepare(Reader *reader)
 static PGresult *
 reader_open(Reader *reader)
 {
-	const char *keywords[] = {"connect_timeout", "dbname", NULL};
-	const char *values[] = {CONNECT_TIMEOUT_S, reader->dsn, NULL};
 	PGresult *result;
 
-	reader->conn = PQconnectdbParams(keywords, values, true);
+	reader->conn = connection_open(reader->dsn, CONNECT_TIMEOUT_S);
 	if (PQstatus(reader->conn) != CONNECTION_OK || PQsetnonblocking(reader->conn, true) != 0)
 		return reader_close(reader);
 	result = reader_prepare(reader);

@@ -29,6 +29,12 @@ char *dsn_value(const char *dsn, const char *keyword);
  */
 char *dsn_for_member(const char *own, const char *member);
 
+/*
+ * Connect like PQconnectdb(). Unless the user has set connect_timeout, a slow server gets the time
+ * that it needs. A silent one gets a second attempt of timeout_s.
+ */
+PGconn *connection_open(const char *dsn, const char *timeout_s);
+
 /* Return the SQLSTATE of a result, or "". */
 const char *result_state(const PGresult *result);
 /* Return whether a statement has succeeded. */

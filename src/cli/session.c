@@ -117,10 +117,7 @@ notice_print(void *arg, const PGresult *notice)
 static PGconn *
 server_connect(const char *dsn)
 {
-	const char *keywords[] = {"connect_timeout", "dbname", NULL};
-	const char *values[] = {getenv("PGCONNECT_TIMEOUT") ? NULL : CONNECT_TIMEOUT_S, dsn, NULL};
-
-	return PQconnectdbParams(keywords, values, true);
+	return connection_open(dsn, CONNECT_TIMEOUT_S);
 }
 
 static char *

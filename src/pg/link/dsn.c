@@ -10,7 +10,7 @@
  *
  * The connection starts in a backend and leads to another server or back to our own. It waits on
  * socket and latch, so that it notices a cancel and the postmaster's death, and gives up after
- * replp2p.connect_timeout.
+ * replp2p.connect_timeout without progress.
  */
 #include "postgres.h"
 
@@ -116,7 +116,7 @@ step_deadline(void)
 }
 
 bool
-rp_dsn_connect_finish(PGconn *conn, int64 until_us)
+rp_dsn_connect_finish(PGconn *conn, int timeout_s)
 {
 	PostgresPollingStatusType want = PGRES_POLLING_WRITING;
 
@@ -126,7 +126,7 @@ rp_dsn_connect_finish(PGconn *conn, int64 until_us)
 
 		if (PQstatus(conn) == CONNECTION_BAD)
 			return true;
-		if (!socket_wait(conn, events, until_us))
+		if (!socket_wait(conn, events, rp_monotonic_us() + timeout_s * INT64CONST(1000000)))
 			return false;
 		want = PQconnectPoll(conn);
 	}
@@ -135,25 +135,18 @@ rp_dsn_connect_finish(PGconn *conn, int64 until_us)
 
 /* Wait until the host names are looked up; return false and *error if that fails. */
 static bool
-resolve_finish(RpResolve *resolve, int64 until_us, char **error)
+resolve_finish(RpResolve *resolve, char **error)
 {
 	RpResolveStatus status;
 
 	while ((status = rp_resolve_poll(resolve, error)) == RP_RESOLVE_PENDING)
-	{
-		if (rp_monotonic_us() >= until_us)
-		{
-			*error = pstrdup("timed out while resolving the host name");
-			return false;
-		}
 		rp_pause(RP_RESOLVE_POLL_MS, RP_WAIT_PEER);
-	}
 	return status == RP_RESOLVE_DONE;
 }
 
 /* Start an ordinary connection; return NULL and *error on failure. */
 static PGconn *
-connect_start(const char *dsn, int64 until_us, char **error)
+connect_start(const char *dsn, char **error)
 {
 	RpResolve *resolve = rp_resolve_start(dsn, error);
 	PGconn *volatile conn = NULL;
@@ -164,7 +157,7 @@ connect_start(const char *dsn, int64 until_us, char **error)
 		return NULL;
 	PG_TRY();
 	{
-		if (resolve_finish(resolve, until_us, error))
+		if (resolve_finish(resolve, error))
 		{
 			rp_resolve_parameters(resolve, 0, APPLICATION_NAME, &keywords, &values);
 			if (!AcquireExternalFD())
@@ -188,9 +181,8 @@ connect_start(const char *dsn, int64 until_us, char **error)
 static PGconn *
 connect_by(const char *dsn, RpDsnProbe *probe)
 {
-	int64 until_us = step_deadline();
 	char *error = NULL;
-	PGconn *conn = connect_start(dsn, until_us, &error);
+	PGconn *conn = connect_start(dsn, &error);
 	volatile bool in_time = false;
 
 	if (conn == NULL)
@@ -200,7 +192,7 @@ connect_by(const char *dsn, RpDsnProbe *probe)
 	}
 	PG_TRY();
 	{
-		in_time = rp_dsn_connect_finish(conn, until_us);
+		in_time = rp_dsn_connect_finish(conn, rp_connect_timeout_s);
 	}
 	PG_CATCH();
 	{
@@ -239,9 +231,8 @@ rp_dsn_connect(const char *dsn, char **error)
 bool
 rp_dsn_refuses_password(const char *dsn)
 {
-	int64 until_us = step_deadline();
 	char *error;
-	PGconn *conn = connect_start(dsn, until_us, &error);
+	PGconn *conn = connect_start(dsn, &error);
 	volatile bool refuses = false;
 
 	if (conn == NULL)
@@ -249,7 +240,8 @@ rp_dsn_refuses_password(const char *dsn)
 	(void) PQsetErrorVerbosity(conn, PQERRORS_VERBOSE);
 	PG_TRY();
 	{
-		refuses = rp_dsn_connect_finish(conn, until_us) && PQstatus(conn) == CONNECTION_BAD &&
+		refuses = rp_dsn_connect_finish(conn, rp_connect_timeout_s) &&
+				  PQstatus(conn) == CONNECTION_BAD &&
 				  (PQconnectionNeedsPassword(conn) ||
 				   strstr(PQerrorMessage(conn), RP_WRONG_PASSWORD_TEXT) != NULL);
 	}

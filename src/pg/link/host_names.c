@@ -35,6 +35,15 @@
 #include "link/dsn_text.h"
 #include "link/host_names.h"
 #include "node/names.h"
+#include "support/monotonic.h"
+
+/*
+ * A lookup shows no progress, and the resolver has limits of its own: 5 s for each silent name
+ * server, twice. Giving up earlier would only start the same wait again.
+ */
+#define LOOKUP_TIMEOUT_US (120 * INT64CONST(1000000))
+/* How many parameters rp_resolve_parameters() adds to those of the dsn. */
+#define OWN_PARAMETERS 11
 
 /* One host of the dsn. A string is empty if the dsn does not give it. */
 typedef struct RpHost
@@ -52,6 +61,7 @@ struct RpResolve
 	MemoryContext context;
 	PQconninfoOption *options;
 	struct addrinfo hints;
+	int64 until_us; /* monotonic */
 	int nhosts;
 	RpHost hosts[RP_MAX_HOSTS];
 	RpResolve *next; /* in abandoned */
@@ -98,6 +108,7 @@ rp_resolve_start(const char *dsn, char **error)
 	resolve = MemoryContextAllocZero(context, sizeof(RpResolve));
 	resolve->context = context;
 	resolve->options = options;
+	resolve->until_us = rp_monotonic_us() + LOOKUP_TIMEOUT_US;
 	resolve->hints.ai_family = AF_UNSPEC;
 	resolve->hints.ai_socktype = SOCK_STREAM;
 	split_hosts(resolve);
@@ -195,14 +206,14 @@ rp_resolve_poll(RpResolve *resolve, char **error)
 		RpHost *host = &resolve->hosts[i];
 		int code = host->asked ? gai_error(&host->request) : 0;
 
-		if (code == EAI_INPROGRESS)
+		if (code == EAI_INPROGRESS && rp_monotonic_us() < resolve->until_us)
 			return RP_RESOLVE_PENDING;
 		if (code == 0)
 			usable++;
 		else
 		{
 			failed_name = host->host;
-			failed_code = code;
+			failed_code = code == EAI_INPROGRESS ? EAI_AGAIN : code;
 		}
 	}
 	if (usable > 0)
@@ -233,8 +244,8 @@ rp_resolve_parameters(RpResolve *resolve, int start, const char *application_nam
 	Assert(n > 0);
 	while (resolve->options[noptions].keyword != NULL)
 		noptions++;
-	*keywords = palloc0(sizeof(char *) * (noptions + 8));
-	*values = palloc0(sizeof(char *) * (noptions + 8));
+	*keywords = palloc0(sizeof(char *) * (noptions + OWN_PARAMETERS + 1));
+	*values = palloc0(sizeof(char *) * (noptions + OWN_PARAMETERS + 1));
 
 #define PUT(k, v) ((*keywords)[at] = (k), (*values)[at++] = (v))
 	for (PQconninfoOption *o = resolve->options; o->keyword != NULL; o++)
@@ -250,6 +261,12 @@ rp_resolve_parameters(RpResolve *resolve, int start, const char *application_nam
 	PUT("application_name", application_name);
 	PUT("client_encoding", GetDatabaseEncodingName());
 	PUT("options", RP_SESSION_OPTIONS);
+	/* notice a vanished server, also during a request that may take hours */
+	PUT("keepalives_idle", RP_KEEPALIVE_IDLE_S);
+	PUT("keepalives_interval", RP_KEEPALIVE_INTERVAL_S);
+	PUT("keepalives_count", RP_KEEPALIVE_COUNT);
+	PUT("tcp_user_timeout", CppAsString2(RP_VANISHED_MS));
+	Assert(at <= noptions + OWN_PARAMETERS);
 #undef PUT
 }
 

@@ -4,11 +4,11 @@
  *
  * Each message is sent by CALL replp2p.exchange($1). This statement is prepared once for each
  * connection, and its argument and result are binary. A connection runs one statement at a time. So
- * one request is open, or several in libpq's pipeline mode, whose replies come in order. Four rules:
+ * one request is open, or several in libpq's pipeline mode, whose replies come in order. Four
+ *rules:
  *
  * - Nothing blocks. Threads of the C library look up host names (host_names.c), and the connection
- *   is non-blocking. Connecting has a deadline. A request fails if it makes no progress for some
- *   time.
+ *   is non-blocking. Connecting and requests fail if they make no progress for some time.
  * - Any failure closes the connection, wipes the secrets of the session, and starts a backoff: 0.2
  *   s, doubled each time up to 5 s. It becomes short again when the caller reports that the peer
  *   answers correctly (rp_link_backoff_reset). A successful handshake alone does not prove that.
@@ -321,13 +321,12 @@ link_fail(RpLink *link, const char *prefix, const char *text)
 static RpLinkEvent
 link_step_idle(RpLink *link)
 {
-	int64 now = rp_monotonic_us();
 	char *error;
 
 	Assert(link->conn == NULL && link->resolve == NULL && !link->has_fd);
-	if (now < link->retry.due_us)
+	if (rp_monotonic_us() < link->retry.due_us)
 		return RP_LINK_NOTHING;
-	link->deadline_us = now + (int64) rp_connect_timeout_s * 1000000;
+	link->timeout_us = (int64) rp_connect_timeout_s * 1000000;
 	link->resolve = rp_resolve_start(link->target.dsn, &error);
 	if (link->resolve == NULL)
 		return link_fail(link, NULL, error);
@@ -344,8 +343,6 @@ link_step_resolving(RpLink *link)
 	switch (rp_resolve_poll(link->resolve, &error))
 	{
 		case RP_RESOLVE_PENDING:
-			if (rp_monotonic_us() > link->deadline_us)
-				return link_fail(link, NULL, "timed out while resolving the host name");
 			return RP_LINK_NOTHING;
 		case RP_RESOLVE_FAILED:
 			return link_fail(link, NULL, error);
@@ -390,6 +387,7 @@ link_start_connection(RpLink *link)
 	/* the only way to the SQLSTATE of a refused connection */
 	(void) PQsetErrorVerbosity(link->conn, PQERRORS_VERBOSE);
 	link->polling = PGRES_POLLING_WRITING;
+	link->deadline_us = rp_monotonic_us() + link->timeout_us;
 	link->state = RP_LINK_CONNECTING;
 	return true;
 }
@@ -405,6 +403,7 @@ link_step_connecting(RpLink *link, bool socket_ready)
 		return RP_LINK_NOTHING;
 	}
 	link->polling = PQconnectPoll(link->conn);
+	link->deadline_us = rp_monotonic_us() + link->timeout_us;
 	link->sockets++;
 	switch (link->polling)
 	{
@@ -429,8 +428,6 @@ link_step_connecting(RpLink *link, bool socket_ready)
 static RpLinkEvent
 link_check_backend(RpLink *link)
 {
-	link->timeout_us = (int64) rp_connect_timeout_s * 1000000;
-	link->deadline_us = rp_monotonic_us() + link->timeout_us;
 	link->state = RP_LINK_CHECKING;
 	if (PQsetnonblocking(link->conn, 1) != 0 || !PQsendQuery(link->conn, RP_BACKEND_PID_SQL) ||
 		!link_flush_output(link))
@@ -468,7 +465,6 @@ link_send_hello(RpLink *link)
 						t->me->secret_key, seed, &w);
 	p2p_wipe(seed, sizeof(seed));
 	Assert(!w.overflow);
-	link->timeout_us = (int64) rp_connect_timeout_s * 1000000;
 	link->state = RP_LINK_GREETING;
 	if (!link_send_message(link, hello, w.length))
 		return link_fail(link, NULL, PQerrorMessage(link->conn));
@@ -648,7 +644,8 @@ link_collect_results(RpLink *link, bool *complete)
 			PQclear(result);
 		if (status == PGRES_SINGLE_TUPLE && link->result == result)
 			return true;
-		if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK && status != PGRES_FATAL_ERROR && status != PGRES_PIPELINE_SYNC)
+		if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK &&
+			status != PGRES_FATAL_ERROR && status != PGRES_PIPELINE_SYNC)
 			return false;
 	}
 	return true;

@@ -97,7 +97,7 @@ typedef struct RpLink
 	int64 pause_us;    /* monotonic: a BUSY link reads nothing before this time; 0 = no pause */
 	int64 timeout_us;  /* timeout of a step that makes no progress */
 	uint64 unproven;   /* about how many bytes have arrived since the last valid reply */
-	uint32 queued; /* open requests of rp_link_queue() */
+	uint32 queued;     /* open requests of rp_link_queue() */
 	int attempts;
 } RpLink;
 

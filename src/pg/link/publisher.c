@@ -92,7 +92,7 @@ publisher_connect(RpPublisher *publisher)
 
 	rp_publisher_close(publisher);
 	publisher->conn = PQconnectStartParams(keywords, values, true);
-	return rp_dsn_connect_finish(publisher->conn, deadline_us(publisher)) &&
+	return rp_dsn_connect_finish(publisher->conn, publisher->timeout_s) &&
 		   PQstatus(publisher->conn) == CONNECTION_OK &&
 		   value_fetch(publisher, "SELECT pg_catalog.set_config('search_path', '', false)") != NULL;
 }

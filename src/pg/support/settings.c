@@ -120,7 +120,7 @@ static const IntSetting int_settings[] = {
 	{"replp2p.conflict_history_rows",
 	 "Maximum number of conflicts in the history. The oldest are removed first.",
 	 &rp_conflict_history_rows, 0, INT_MAX, 0},
-	{"replp2p.connect_timeout", "Maximum time to wait for a connection to a peer.",
+	{"replp2p.connect_timeout", "Maximum time without progress while connecting to a peer.",
 	 &rp_connect_timeout_s, 1, 3600, GUC_UNIT_S},
 	{"replp2p.dead_after", "Time without contact after which a member counts as unreachable.",
 	 &rp_dead_after_s, 1, 86400, GUC_UNIT_S},
