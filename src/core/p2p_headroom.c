@@ -12,8 +12,7 @@
  *
  * There is no limit until a queue has made the round trip long. If other traffic fills the queue,
  * or the route has become longer, slowing down does not help. So the limit has a floor. And if half
- * the rate has not reached the aim for some round trips, the present round trip counts as the
- *least.
+ * the rate has not reached the aim for some round trips, the present one counts as the least.
  *
  * Called by src/pg/link/headroom.c, in a signal handler.
  */

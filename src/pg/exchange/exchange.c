@@ -36,8 +36,8 @@
  * snapshots.
  *
  * No timeout ends a long poll or the connection of an idle peer, unless it has vanished
- *(watchdog.c). The backend does not log the sealed bytes that members send. A shutdown ends the
- *session only when the node has handed over its last commits (node/lifecycle/shutdown.c).
+ * (watchdog.c). The backend does not log the sealed bytes that members send. A shutdown ends the
+ * session only when the node has handed over its last commits (node/lifecycle/shutdown.c).
  */
 #include "postgres.h"
 

@@ -24,12 +24,13 @@
 #include "exchange/watchdog.h"
 #include "link/libpq_server.h"
 #include "node/names.h"
+#include "server/interrupts.h"
 
 #define LOOK_MS 5000
 /* A probe after a long pause gets so many looks for its answer. */
 #define SILENT_LOOKS 3
 
-/* Signal handler. The server sets the latch afterwards. */
+/* Signal handler. */
 static void
 connection_look(void)
 {
@@ -48,10 +49,9 @@ connection_look(void)
 		silent_looks = 0;
 	if (silent_looks < SILENT_LOOKS && tcp.tcpi_state != TCP_CLOSE)
 		return;
-	/* a backend that waits for room in the socket ignores the flags */
+	/* a backend that waits for room in the socket does not check for interrupts */
 	(void) shutdown(MyProcPort->sock, SHUT_RDWR);
-	ClientConnectionLost = true;
-	InterruptPending = true;
+	rp_client_give_up();
 }
 
 void

@@ -4,8 +4,8 @@
  *
  * Each message is sent by CALL replp2p.exchange($1). This statement is prepared once for each
  * connection, and its argument and result are binary. A connection runs one statement at a time. So
- * one request is open, or several in libpq's pipeline mode, whose replies come in order. Four
- *rules:
+ * one request is open, or several in libpq's pipeline mode, whose replies come in order.
+ * Four rules:
  *
  * - Nothing blocks. Threads of the C library look up host names (host_names.c), and the connection
  *   is non-blocking. Connecting and requests fail if they make no progress for some time.

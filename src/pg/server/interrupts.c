@@ -58,6 +58,14 @@ rp_session_end_silently(void)
 	SetLatch(MyLatch);
 }
 
+void
+rp_client_give_up(void)
+{
+	ClientConnectionLost = true;
+	InterruptPending = true;
+	SetLatch(MyLatch);
+}
+
 static void
 signal_pass(const struct sigaction *next, int signo, siginfo_t *info, void *context)
 {

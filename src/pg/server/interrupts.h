@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-/* A signal handler may call these three. */
+/* A signal handler may call these four. */
 
 /* Cancel the current statement at the next CHECK_FOR_INTERRUPTS(). */
 void rp_cancel_request(void);
@@ -15,6 +15,8 @@ void rp_cancel_request(void);
 void rp_cancel_withdraw(void);
 /* End the session at the next CHECK_FOR_INTERRUPTS(), and send nothing more to the client. */
 void rp_session_end_silently(void);
+/* End the session at the next CHECK_FOR_INTERRUPTS(), as after a failed write to the client. */
+void rp_client_give_up(void);
 
 /*
  * Let a function see each SIGINT and SIGTERM first. The server's handler gets the signal only if
