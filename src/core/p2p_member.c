@@ -13,6 +13,9 @@
  * of an origin may begin anywhere, as long as no transaction is missing between the copy and the
  * log. A log without a copy must begin with seq 1.
  *
+ * The donor leaves out the batches that it could have trimmed before the admission
+ * (pg/gossip/serve.c). For the joiner, that is the same as if they had been trimmed.
+ *
  * Leaving. A member that leaves announces it in its own stream. That transaction, the leave, is the
  * last one that counts (p2p_follow.h), so it completes the log. A member that has applied the leave
  * no longer pulls from the leaving node and no longer answers its pulls. So a leave has two halves:

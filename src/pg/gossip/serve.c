@@ -61,6 +61,7 @@
 #include "membership/clones.h"
 #include "membership/detector.h"
 #include "membership/member_states.h"
+#include "membership/members.h"
 #include "node/lifecycle/shutdown.h"
 #include "node/progress/acks.h"
 #include "node/progress/contacts.h"
@@ -122,9 +123,9 @@ static bool pull_reply_fill(RpNode *node, const P2pPull *pull, ServedWant *wants
 							StringInfo reply);
 static void reply_send_ahead(RpNode *node, StringInfo reply, int start);
 static bool want_is_served(RpNode *node, const ServedWant *want);
-static P2pStatus batch_read(ServedWant *want);
+static P2pStatus batch_read(RpNode *node, ServedWant *want);
 static void batch_put(ServedWant *want, uint32 reply_bytes, StringInfo reply);
-static bool reader_seek(ServedWant *want);
+static bool reader_seek(RpNode *node, ServedWant *want);
 static void missing_batch_report(const ServedWant *want, P2pStatus status, StringInfo reply);
 
 /* Answer GOSSIP. */
@@ -446,7 +447,7 @@ pull_reply_fill(RpNode *node, const P2pPull *pull, ServedWant *wants, int n, Str
 				reply_send_ahead(node, reply, start);
 			}
 			CHECK_FOR_INTERRUPTS();
-			status = batch_read(&wants[i]);
+			status = batch_read(node, &wants[i]);
 			if (status == P2P_OK)
 				batch_put(&wants[i], pull->reply_bytes, reply);
 			progress |= status == P2P_OK;
@@ -493,7 +494,7 @@ want_is_served(RpNode *node, const ServedWant *want)
  * P2P_REFUSED: it was trimmed. P2P_CORRUPT: it is damaged on this disk.
  */
 static P2pStatus
-batch_read(ServedWant *want)
+batch_read(RpNode *node, ServedWant *want)
 {
 	ServedLog *log = want->log;
 	const P2pPullWant *w = want->want;
@@ -508,7 +509,7 @@ batch_read(ServedWant *want)
 		log->span.part == w->parts)
 		return P2P_OK;
 	log->batch.length = 0;
-	if (!reader_seek(want))
+	if (!reader_seek(node, want))
 		return limit.unsure ? P2P_END : P2P_REFUSED;
 	log->placed = false; /* also if reading raises an ERROR */
 	status = rp_log_read_to(log->reader, &limit, &log->batch, &batch);
@@ -559,9 +560,12 @@ batch_put(ServedWant *want, uint32 reply_bytes, StringInfo reply)
 									 .offset = offset + length};
 }
 
-/* Position the reader where the peer's log ends. Returns false if that place was trimmed. */
+/*
+ * Position the reader where the peer's log ends. Returns false if that place was trimmed. The empty
+ * log of a joining node begins after what could have been trimmed here.
+ */
 static bool
-reader_seek(ServedWant *want)
+reader_seek(RpNode *node, ServedWant *want)
 {
 	ServedLog *log = want->log;
 	const P2pPullWant *w = want->want;
@@ -571,7 +575,12 @@ reader_seek(ServedWant *want)
 	if (!log->placed || w->from_start || !reading_on || log->opened != want->extent.opened)
 	{
 		log->opened = want->extent.opened;
-		log->placed = rp_log_seek(log->reader, w->after_seq, w->parts, w->from_start);
+		if (w->from_start && rp_member_is_joining(node, &rp_peer_session.peer_id))
+			log->placed =
+				rp_log_seek_needed(log->reader, rp_origin_progress(node, want->slot).needless_seq,
+								   want->extent.readable_seq);
+		else
+			log->placed = rp_log_seek(log->reader, w->after_seq, w->parts, w->from_start);
 		log->seq = w->after_seq;
 		log->parts = w->parts;
 	}

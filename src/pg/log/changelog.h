@@ -180,6 +180,11 @@ void rp_log_read_kept(RpLogReader *reader);
  * when the writer has published more.
  */
 bool rp_log_seek(RpLogReader *reader, uint64 after_seq, uint32 parts, bool from_start);
+/*
+ * Move the reader to where the log would begin if trimming could remove single batches up to
+ * needless_seq. last_seq is the end of the log. Returns false like rp_log_seek().
+ */
+bool rp_log_seek_needed(RpLogReader *reader, uint64 needless_seq, uint64 last_seq);
 
 /* Where a batch begins in the files of a log. It is valid until the log is opened for writing. */
 typedef struct RpLogPlace

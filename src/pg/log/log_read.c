@@ -144,6 +144,26 @@ rp_log_seek(RpLogReader *reader, uint64 after_seq, uint32 parts, bool from_start
 	return reader->positioned;
 }
 
+/* As in log_trim.c, the last transaction stays, and so does the hold of the first one that stays.
+ */
+bool
+rp_log_seek_needed(RpLogReader *reader, uint64 needless_seq, uint64 last_seq)
+{
+	RpLogLimit limit = {last_seq, 0, true};
+	P2pBlock bytes;
+	P2pBatch batch;
+
+	if (rp_log_seek(reader, Min(needless_seq, last_seq - 1), 0, false) &&
+		rp_log_read_to(reader, &limit, &bytes, &batch) == P2P_OK)
+	{
+		uint64 first = batch.span.first_seq;
+
+		if (rp_log_seek(reader, first - Min(Max(batch.held, 1), first), 0, false))
+			return true;
+	}
+	return rp_log_seek(reader, 0, 0, true);
+}
+
 bool
 rp_log_seek_from(RpLogReader *reader, uint64 seq, RpLogPlace *place)
 {

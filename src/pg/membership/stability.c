@@ -220,12 +220,27 @@ publish_stable(RpNode *node, const P2pVector *stable)
 	LWLockRelease(&node->lock);
 }
 
+/* Publish what trimming may remove. A new node does not get it (gossip/serve.c). */
+static void
+publish_needless(RpNode *node, const uint64 *seqs, int nslots)
+{
+	rp_progress_write_begin(node);
+	for (int slot = 0; slot < nslots; slot++)
+	{
+		RpOriginProgress *progress = &node->progress->origins[slot];
+
+		progress->needless_seq = Max(progress->needless_seq, seqs[slot]);
+	}
+	rp_progress_write_end(node);
+}
+
 void
 rp_stability_trim(RpStability *stability)
 {
 	static const P2pVector nothing_new;
 	StableSeqs stable;
 	P2pVector held;
+	uint64 needless[RP_MAX_MEMBERS];
 
 	rp_job_expire(&stability->node->repair->job);
 	if (rp_monotonic_us() >= stability->expire_due_us)
@@ -233,16 +248,21 @@ rp_stability_trim(RpStability *stability)
 	if (rp_handlers_unsettled(stability->node) || stability->node->is_releasing)
 		return;
 	copy_stable(stability->node, &stable);
-	if (!trim_is_due(stability, &stable) || !stable_vector(stability, &nothing_new, &held))
+	if (!stable_vector(stability, &nothing_new, &held))
 		return;
 	for (int slot = 0; slot < stable.nslots; slot++)
 	{
-		uint64 seq =
-			Min(stable.seqs[slot], p2p_vector_get(&held, &stability->node->members[slot].origin));
+		uint64 acked = p2p_vector_get(&held, &stability->node->members[slot].origin);
 
-		seq = Min(seq, stable.durable[slot]);
-		if (seq > stability->trimmed_seq[slot])
-			trim_log(stability, slot, seq);
+		needless[slot] = Min(Min(stable.seqs[slot], stable.durable[slot]), acked);
+	}
+	publish_needless(stability->node, needless, stable.nslots);
+	if (!trim_is_due(stability, &stable))
+		return;
+	for (int slot = 0; slot < stable.nslots; slot++)
+	{
+		if (needless[slot] > stability->trimmed_seq[slot])
+			trim_log(stability, slot, needless[slot]);
 	}
 	trim_versions(stability->node, &stable);
 	stability->trim_due_us = rp_monotonic_us() + TRIM_INTERVAL_US;

@@ -34,6 +34,7 @@ typedef struct RpOriginProgress
 	P2pStamp written_stamp; /* of written_seq */
 	uint64 durable_seq;     /* flushed to disk */
 	uint64 oldest_seq;      /* first seq in the log, 0 = empty; gossip writes it for self, too */
+	uint64 needless_seq;    /* trimming may remove the batches up to this seq; writer: gossip */
 	/* Number of times that the log was opened for writing. Opening can truncate it. */
 	uint64 opened;
 	/*
