@@ -41,6 +41,17 @@ copy_reply(const uint8_t *bytes, size_t length)
 		FUZZ_REQUIRE(bytes[0] == last && p2p_reader_left(&r) == length - 1);
 }
 
+/* The requests in SEVERAL neither nest nor change the transaction. */
+static void
+copy_of_several(const uint8_t *bytes, size_t length)
+{
+	static P2pCopy copy;
+	P2pReader r = fuzz_reader(bytes, length);
+
+	while (p2p_get_copy_of_several(&r, &copy) == P2P_OK)
+		FUZZ_REQUIRE(copy.what > P2P_COPY_END && copy.what != P2P_COPY_SEVERAL);
+}
+
 /* Only the seed was signed: any other proof of an eviction is forged. */
 static void
 evicted(const uint8_t *bytes, size_t length)
@@ -112,7 +123,8 @@ fuzz_message(const uint8_t *bytes, size_t length)
 			fuzz_error(bytes, length);
 			break;
 		case P2P_MSG_COPY:
-			ROUND_TRIP(P2pCopy, p2p_get_copy, p2p_put_copy, P2P_COPY_MAX_SIZE);
+			ROUND_TRIP(P2pCopy, p2p_get_copy, p2p_put_copy, P2P_COPY_MAX_SEVERAL);
+			copy_of_several(bytes, length);
 			break;
 		case P2P_MSG_COPY_REPLY:
 			copy_reply(bytes, length);

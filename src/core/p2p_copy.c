@@ -35,13 +35,33 @@ p2p_get_copy(P2pReader *r, P2pCopy *copy)
 	copy->end_block = p2p_get_u64(r);
 	copy->since_xid = p2p_get_u32(r);
 	p2p_get_vector(r, &copy->after);
-	copy->keys = p2p_get_block(r, P2P_COPY_MAX_KEYS, &copy->keys_length);
+	copy->keys =
+		p2p_get_block(r, what == P2P_COPY_SEVERAL ? P2P_COPY_MAX_REQUESTS : P2P_COPY_MAX_KEYS,
+					  &copy->keys_length);
 	if (r->bad || p2p_reader_left(r) > 0)
 		return P2P_CORRUPT;
 	if (what < P2P_COPY_BEGIN || what > P2P_COPY_LAST)
 		return P2P_BAD_VERSION;
 	copy->what = (P2pCopyWhat) what;
 	return P2P_OK;
+}
+
+P2pStatus
+p2p_get_copy_of_several(P2pReader *requests, P2pCopy *copy)
+{
+	size_t length;
+	const uint8_t *bytes = p2p_get_block(requests, P2P_COPY_MAX_SIZE, &length);
+	P2pReader r;
+	P2pStatus status;
+
+	if (requests->bad)
+		return P2P_CORRUPT;
+	p2p_reader_init(&r, bytes, length);
+	status = p2p_get_u8(&r) == P2P_MSG_COPY ? p2p_get_copy(&r, copy) : P2P_CORRUPT;
+	if (status == P2P_OK && (copy->what == P2P_COPY_BEGIN || copy->what == P2P_COPY_END ||
+							 copy->what == P2P_COPY_SEVERAL))
+		return P2P_CORRUPT;
+	return status;
 }
 
 /* Read the start of COPY_REPLY. */

@@ -22,6 +22,13 @@
  *	  u32 number of columns, then all values row by row
  *
  * A value is u8 is_null and a block with its text.
+ *
+ * SEVERAL saves round trips, and continues an answer in a new session. Its `keys` have a block for
+ * each request, and the answers follow each other, each with its own last reply. Its first_block is
+ * the number of bytes of the first answer that the node has already, and since_xid is their
+ * CRC-32C. If there are such bytes, the first answer is
+ *
+ *	  u8 1, then the bytes after them		or		u8 0, if it now begins with other bytes
  */
 #ifndef P2P_COPY_H
 #define P2P_COPY_H
@@ -82,7 +89,12 @@ typedef enum P2pCopyWhat
 	 * join/rewind/layouts.c. */
 	P2P_COPY_LOGGED_KEYS = 36,
 	P2P_COPY_SCHEMA_FACTS = 37, /* the answer is a list: join/differences/same_schema.c */
-	P2P_COPY_LAST = P2P_COPY_SCHEMA_FACTS
+	/* From P2P_PROTOCOL_RESUMING on. */
+	P2P_COPY_SEVERAL = 38,
+	/* Let the snapshot outlast this session. The list has its new name: transfer/keeper.c. */
+	P2P_COPY_KEEP = 39,
+	P2P_COPY_LOCK_AGAIN = 40, /* take the locks of TABLES in a new session; no answer */
+	P2P_COPY_LAST = P2P_COPY_LOCK_AGAIN
 } P2pCopyWhat;
 
 /* Value of P2pCopy.end_block that requests all blocks up to the end of the table. */
@@ -99,7 +111,7 @@ typedef struct P2pCopy
 	uint64_t first_block;
 	uint64_t end_block;
 	uint32_t since_xid;
-	P2pVector after;
+	P2pVector after;     /* BEGIN: the vector of an exported snapshot, if it is needed */
 	const uint8_t *keys; /* one block for each key; points into the message */
 	size_t keys_length;
 } P2pCopy;
@@ -109,10 +121,18 @@ typedef struct P2pCopy
 
 /* Maximum size in bytes of an encoded COPY request. */
 #define P2P_COPY_MAX_SIZE (256 + P2P_VECTOR_MAX_SIZE + P2P_COPY_MAX_KEYS)
+/* The same for the `keys` of SEVERAL, which have room for any other request, and for SEVERAL. */
+#define P2P_COPY_MAX_REQUESTS (P2P_COPY_MAX_SIZE + 16)
+#define P2P_COPY_MAX_SEVERAL (256 + P2P_VECTOR_MAX_SIZE + P2P_COPY_MAX_REQUESTS)
 void p2p_put_copy(P2pWriter *w, const P2pCopy *copy);
 
 /* Read a COPY request. r must be positioned after the byte with the message kind. */
 P2pStatus p2p_get_copy(P2pReader *r, P2pCopy *copy);
+
+/*
+ * Read the next request from the `keys` of SEVERAL. P2P_CORRUPT if it is BEGIN, END or SEVERAL.
+ */
+P2pStatus p2p_get_copy_of_several(P2pReader *requests, P2pCopy *copy);
 
 /*
  * Read the start of a COPY_REPLY. r must be positioned after the byte with the message kind. *last

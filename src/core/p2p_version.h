@@ -45,6 +45,8 @@
 #define P2P_PROTOCOL_FRAGMENTS 2
 /* From this version on, a node answers the requests OWN_ROLE and DIGESTS (p2p_compare.h). */
 #define P2P_PROTOCOL_AT_ONCE 2
+/* From this version on, the copy of a join continues in a new session (p2p_copy.h). */
+#define P2P_PROTOCOL_RESUMING 2
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

@@ -78,6 +78,31 @@ test_copy_of_something_unknown_is_told_apart(void **unused)
 }
 
 static void
+test_copy_of_several_has_only_plain_requests(void **unused)
+{
+	static P2pCopy copy;
+	static uint8_t requests[P2P_COPY_MAX_REQUESTS];
+	size_t length = write_copy(&copy).length;
+
+	(void) unused;
+	for (int what = P2P_COPY_BEGIN; what <= P2P_COPY_LAST; what++)
+	{
+		bool is_plain = what > P2P_COPY_END && what != P2P_COPY_SEVERAL;
+		P2pWriter w;
+		P2pReader r;
+
+		memory[1] = (uint8_t) what;
+		p2p_writer_init(&w, requests, sizeof(requests));
+		p2p_put_block(&w, memory, length);
+		p2p_reader_init(&r, requests, w.length);
+		assert_int_equal(p2p_get_copy_of_several(&r, &copy), is_plain ? P2P_OK : P2P_CORRUPT);
+		assert_int_equal(p2p_get_copy_of_several(&r, &copy), P2P_CORRUPT);
+		p2p_reader_init(&r, requests, w.length - 1);
+		assert_int_equal(p2p_get_copy_of_several(&r, &copy), P2P_CORRUPT);
+	}
+}
+
+static void
 test_copy_reply_says_whether_it_is_the_last(void **unused)
 {
 	const uint8_t bytes[] = {0, 1, 2};
@@ -128,6 +153,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_copy_round_trips_within_its_size),
 		cmocka_unit_test(test_copy_of_something_unknown_is_told_apart),
+		cmocka_unit_test(test_copy_of_several_has_only_plain_requests),
 		cmocka_unit_test(test_copy_reply_says_whether_it_is_the_last),
 		cmocka_unit_test(test_copy_hostile_bytes_do_no_harm),
 	};

@@ -49,10 +49,8 @@ reply_receive(RpNode *node, RpPeerSession *session, P2pVoteMessage *vote_message
 
 	if (session == NULL)
 		return false;
-	/* the wait for another member may have used up the time */
-	rp_peer_session_timeout_set(session, timeout_ms());
 	initStringInfo(&reply);
-	has_answered = rp_peer_session_reply(session, &reply, &error) &&
+	has_answered = rp_peer_session_reply(session, timeout_ms(), &reply, &error) &&
 				   rp_vote_message_read(node, reply.data, reply.len, vote_message);
 	pfree(reply.data);
 	return has_answered;

@@ -16,13 +16,24 @@
 
 /* A reply is sent when it has this size. */
 #define REPLY_BYTES (128 * 1024)
+/*
+ * A broken connection loses the reply that is on its way. So a reply of a resumable answer has at
+ * most this share of what the session has sent, but at least LEAST_REPLY_BYTES.
+ */
+#define REPLY_SHARE 16
+#define LEAST_REPLY_BYTES (8 * 1024)
 /* Offset of the byte that marks the last reply. */
 #define LAST_FLAG_OFFSET 1
+
+static uint64 session_bytes; /* in the replies that this backend has sent ahead */
 
 /* Begin the next reply. */
 static void
 reply_begin(RpCopyAnswer *answer)
 {
+	answer->reply_bytes = REPLY_BYTES;
+	if (answer->is_resumable && session_bytes / REPLY_SHARE < REPLY_BYTES)
+		answer->reply_bytes = Max((int) (session_bytes / REPLY_SHARE), LEAST_REPLY_BYTES);
 	resetStringInfo(answer->reply);
 	appendStringInfoChar(answer->reply, (char) P2P_MSG_COPY_REPLY);
 	appendStringInfoChar(answer->reply, 0);
@@ -39,6 +50,7 @@ reply_send(RpCopyAnswer *answer)
 
 	rp_exchange_send_ahead(message, answer->kept == NULL);
 	pfree(message);
+	session_bytes += answer->reply->len;
 	answer->sent_us = rp_monotonic_us();
 	reply_begin(answer);
 	CHECK_FOR_INTERRUPTS();
@@ -51,6 +63,8 @@ rp_answer_begin(RpCopyAnswer *answer, RpNode *node, StringInfo reply)
 	answer->reply = reply;
 	answer->sent_us = rp_monotonic_us();
 	answer->kept = NULL;
+	answer->is_resumable = false;
+	answer->omitted = 0;
 	enlargeStringInfo(reply, REPLY_BYTES);
 	reply_begin(answer);
 }
@@ -59,7 +73,56 @@ void
 rp_answer_end(RpCopyAnswer *answer)
 {
 	Assert(answer->kept == NULL);
+	if (answer->omitted > 0)
+		appendStringInfoChar(answer->reply, 0); /* it begins with other bytes, or is shorter */
+	answer->omitted = 0;
 	answer->reply->data[LAST_FLAG_OFFSET] = 1;
+}
+
+void
+rp_answer_resume(RpCopyAnswer *answer, uint64 length, uint32 crc)
+{
+	answer->is_resumable = true;
+	answer->omitted = length;
+	answer->peer_crc = crc;
+	INIT_CRC32C(answer->crc);
+	reply_begin(answer);
+}
+
+void
+rp_answer_next(RpCopyAnswer *answer)
+{
+	rp_answer_end(answer);
+	reply_send(answer);
+}
+
+void
+rp_answer_reserve(RpCopyAnswer *answer, size_t length)
+{
+	answer->reply_bytes = (int) Min((size_t) answer->reply_bytes + length, REPLY_BYTES);
+}
+
+/* Return how many of these bytes are not sent, because the peer has them. */
+static size_t
+bytes_omit(RpCopyAnswer *answer, const void *bytes, size_t length)
+{
+	size_t n = (size_t) Min(length, answer->omitted);
+
+	rp_answer_continue(answer);
+	if (answer->omitted == PG_UINT64_MAX)
+		return n;
+	COMP_CRC32C(answer->crc, bytes, n);
+	answer->omitted -= n;
+	if (answer->omitted > 0)
+		return n;
+	FIN_CRC32C(answer->crc);
+	if (EQ_CRC32C(answer->crc, answer->peer_crc))
+	{
+		appendStringInfoChar(answer->reply, 1);
+		return n;
+	}
+	answer->omitted = PG_UINT64_MAX;
+	return length;
 }
 
 void
@@ -92,14 +155,21 @@ rp_answer_put(RpCopyAnswer *answer, const void *bytes, size_t length)
 		appendBinaryStringInfo(answer->kept, bytes, (int) length);
 		return;
 	}
+	if (answer->omitted > 0)
+	{
+		size_t n = bytes_omit(answer, bytes, length);
+
+		next += n;
+		length -= n;
+	}
 	while (length > 0)
 	{
-		size_t part = Min(length, REPLY_BYTES - (size_t) answer->reply->len);
+		size_t part = Min(length, (size_t) (answer->reply_bytes - answer->reply->len));
 
 		appendBinaryStringInfo(answer->reply, next, (int) part);
 		next += part;
 		length -= part;
-		if (answer->reply->len == REPLY_BYTES)
+		if (answer->reply->len == answer->reply_bytes)
 			reply_send(answer);
 	}
 }

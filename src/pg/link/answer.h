@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "lib/stringinfo.h"
+#include "port/pg_crc32c.h"
 
 #include "node/shmem.h"
 
@@ -22,6 +23,11 @@ typedef struct RpCopyAnswer
 	int64 sent_us;    /* monotonic: when the last reply was sent */
 	StringInfo kept;  /* bytes buffered since rp_answer_keep(); else NULL */
 	size_t max_kept;
+	int reply_bytes;    /* the reply is sent when it has this size */
+	bool is_resumable;  /* see rp_answer_resume() */
+	uint64 omitted;     /* so many more bytes are not sent; PG_UINT64_MAX = all */
+	pg_crc32c crc;      /* of the bytes that were omitted so far */
+	pg_crc32c peer_crc; /* of the bytes that the peer has */
 } RpCopyAnswer;
 
 /*
@@ -34,6 +40,16 @@ void rp_answer_begin(RpCopyAnswer *answer, RpNode *node, StringInfo reply);
  * procedure replp2p.exchange() returns it.
  */
 void rp_answer_end(RpCopyAnswer *answer);
+/*
+ * Omit the first `length` bytes of a new answer, which the peer has from an earlier session. crc is
+ * their checksum. core/p2p_copy.h has the format. Since the peer can keep each reply, the replies
+ * are small until this session has sent much.
+ */
+void rp_answer_resume(RpCopyAnswer *answer, uint64 length, uint32 crc);
+/* Finish the answer, send its last reply, and begin another answer. */
+void rp_answer_next(RpCopyAnswer *answer);
+/* Put the next `length` bytes into the current reply, if a reply of the greatest size has room. */
+void rp_answer_reserve(RpCopyAnswer *answer, size_t length);
 /*
  * Buffer everything that is added to the answer from now on, until rp_answer_send_kept(). So the
  * backend can release its snapshot and locks before it waits for the peer. Adding more than `max`

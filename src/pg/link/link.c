@@ -310,6 +310,7 @@ link_fail(RpLink *link, const char *prefix, const char *text)
 	snprintf(link->error, sizeof(link->error), "%s%s%s", prefix != NULL ? prefix : "",
 			 prefix != NULL ? ": " : "", clean);
 	link->is_full = strstr(text, TOO_MANY_TEXT) != NULL;
+	link->was_cut = link->conn != NULL && PQstatus(link->conn) == CONNECTION_BAD;
 	link_close(link);
 	link->incompatible = false;
 	link->restarts = false;

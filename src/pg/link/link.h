@@ -73,6 +73,7 @@ typedef struct RpLink
 	char error[RP_ERROR_TEXT_SIZE]; /* of the last failure, printable ASCII */
 	bool incompatible; /* the last failure was that there is no common protocol version */
 	bool is_full;      /* the last connection was refused, because the server has too many */
+	bool was_cut;      /* the last failure was that the connection broke */
 	bool restarts;     /* rp_link_restart() was called, and the new session is not open yet */
 	uint64 sockets;    /* increases whenever the socket may have changed */
 	int64 sent_us;     /* monotonic: when the last request was sent */

@@ -148,6 +148,18 @@ rp_peer_session_is_open(RpPeerSession *session)
 	return session->link->state == RP_LINK_READY;
 }
 
+bool
+rp_peer_session_was_cut(const RpPeerSession *session)
+{
+	return !rp_link_is_open(session->link) && session->link->was_cut;
+}
+
+bool
+rp_peer_session_speaks(const RpPeerSession *session, uint8 version)
+{
+	return session->link->session.protocol >= version;
+}
+
 /* Let the running request fail after timeout_ms without progress from now on. */
 static void
 timeout_set(RpPeerSession *session, int64 timeout_ms)
@@ -189,12 +201,13 @@ reply_next(RpPeerSession *session, const void **bytes, size_t *length, char **er
 }
 
 bool
-rp_peer_session_reply(RpPeerSession *session, StringInfo reply, char **error)
+rp_peer_session_reply(RpPeerSession *session, int64 timeout_ms, StringInfo reply, char **error)
 {
 	const void *bytes;
 	size_t length;
 
 	*error = NULL;
+	timeout_set(session, timeout_ms);
 	if (reply_next(session, &bytes, &length, error) != RP_PEER_REPLY)
 		return false;
 	appendBinaryStringInfo(reply, bytes, (int) length);
@@ -317,12 +330,6 @@ static void
 link_copy_error(RpLink *link, char **error)
 {
 	*error = pstrdup(link->error[0] != '\0' ? link->error : "the connection is closed");
-}
-
-uint8
-rp_peer_session_protocol(const RpPeerSession *session)
-{
-	return session->link->session.protocol;
 }
 
 void

@@ -64,10 +64,12 @@ bool rp_peer_session_call(RpPeerSession *session, const void *request, size_t le
 void rp_peer_session_ask(RpPeerSession *session, const void *request, size_t length,
 						 int64 timeout_ms);
 /*
- * Wait for the only reply to the request of rp_peer_session_ask(), and append it to `reply`. On
- * failure, return false; *error is NULL if there is another number of replies.
+ * Wait for the only reply to the request of rp_peer_session_ask(), and append it to `reply`.
+ * timeout_ms counts from now, since the caller may have waited for another member. On failure,
+ * return false; *error is NULL if there is another number of replies.
  */
-bool rp_peer_session_reply(RpPeerSession *session, StringInfo reply, char **error);
+bool rp_peer_session_reply(RpPeerSession *session, int64 timeout_ms, StringInfo reply,
+						   char **error);
 /*
  * Install a callback that can end the wait for a reply. While the session waits, it calls
  * is_lost(arg) at least once a second. If the callback returns true, the request fails.
@@ -78,6 +80,10 @@ void rp_peer_session_watch(RpPeerSession *session, bool (*is_lost)(void *arg), v
  * request may be running.
  */
 bool rp_peer_session_is_open(RpPeerSession *session);
+/* Return whether the session has failed because its connection broke, and not by an error. */
+bool rp_peer_session_was_cut(const RpPeerSession *session);
+/* Return whether an open session has at least this protocol version. */
+bool rp_peer_session_speaks(const RpPeerSession *session, uint8 version);
 
 /* The result of waiting for the next reply to a request. */
 typedef enum RpPeerReply
@@ -103,9 +109,6 @@ char *rp_peer_answer_value(P2pReader *r);
 
 /* Close the session's connection, and free the session. */
 void rp_peer_close(RpPeerSession *session);
-
-/* Return the protocol version of an open session (core/p2p_version.h). */
-uint8 rp_peer_session_protocol(const RpPeerSession *session);
 
 /*
  * One of several members that are asked at once: call rp_peers_open(), rp_peer_session_ask() for

@@ -6,6 +6,11 @@
  * core/p2p_copy.h). A request names the data and contains no SQL (serve.c). Nothing else is
  * sent over the connection. An error of the donor ends the attempt. Then the reset of the memory
  * context closes the connection.
+ *
+ * A broken connection to the sponsor does not end the attempt. The process connects again, imports
+ * the same snapshot (keeper.c), and asks for the rest of the current answer. Its local transaction
+ * stays open, and the caller notices nothing. So even a single large row, a table without a key and
+ * the schema can arrive over several connections.
  */
 #include "postgres.h"
 
@@ -22,8 +27,10 @@
 #include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "server/compat_version.h"
+#include "support/monotonic.h"
 #include "support/texts.h"
 #include "transfer/donor_session.h"
+#include "transfer/keeper.h"
 #include "transfer/list_columns.h"
 #include "transfer/snapshot.h"
 
@@ -32,6 +39,10 @@
  * But it can wait for a lock or for its capture worker, up to a minute each.
  */
 #define REPLY_TIMEOUT_MS 180000
+/* The pause between two attempts to replace a broken connection. */
+#define RECONNECT_MS 500
+/* Requests in one message. All that are open are sent again on a new connection. */
+#define MAX_SEVERAL 128
 
 /* Read a vector. Returns NULL if there is none. */
 static P2pVector *
@@ -142,9 +153,17 @@ rp_join_for_donor(const RpJoin *join, const P2pId *id, const char *name, const c
 	other->donor_name = name;
 	other->donor_dsn = dsn;
 	other->donor = NULL;
+	other->requests = (RpJoinRequests) {0};
 	other->facts = NIL;
 	other->others = NIL;
 	return other;
+}
+
+static RpPeerSession *
+session_open(RpJoin *join, char **error)
+{
+	return rp_peer_open(join->donor_dsn, &join->me, &join->me.group, &join->donor_id,
+						psprintf("replp2p join %s", join->name), error);
 }
 
 void
@@ -152,8 +171,8 @@ rp_join_donor_open(RpJoin *join)
 {
 	char *error = NULL;
 
-	join->donor = rp_peer_open(join->donor_dsn, &join->me, &join->me.group, &join->donor_id,
-							   psprintf("replp2p join %s", join->name), &error);
+	join->requests = (RpJoinRequests) {0};
+	join->donor = session_open(join, &error);
 	if (join->donor == NULL && join->donor_name == NULL &&
 		strstr(error, RP_OTHER_NODE_TEXT) != NULL)
 		ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
@@ -174,20 +193,219 @@ rp_join_donor_open(RpJoin *join)
 											  : "The join is retried automatically."));
 }
 
-void
-rp_join_ask(RpJoin *join, const P2pCopy *copy)
+/* Return an encoded request, in CurrentMemoryContext. */
+static StringInfo
+request_encode(const P2pCopy *copy)
 {
-	uint8 *request = palloc(P2P_COPY_MAX_SIZE);
+	StringInfo request = makeStringInfo();
+	uint8 *bytes = palloc(P2P_COPY_MAX_SEVERAL);
 	P2pWriter w;
 
-	p2p_writer_init(&w, request, P2P_COPY_MAX_SIZE);
+	p2p_writer_init(&w, bytes, P2P_COPY_MAX_SEVERAL);
 	p2p_put_copy(&w, copy);
 	if (w.overflow)
 		elog(ERROR, "a request for a copy does not fit");
-	join->answered = false;
-	rp_peer_session_ask(join->donor, request, w.length,
-						join->timeout_ms > 0 ? join->timeout_ms : REPLY_TIMEOUT_MS);
+	appendBinaryStringInfo(request, (const char *) bytes, (int) w.length);
+	pfree(bytes);
+	return request;
+}
+
+static void
+request_free(StringInfo request)
+{
+	pfree(request->data);
 	pfree(request);
+}
+
+static void
+request_send(const RpJoin *join, RpPeerSession *session, const StringInfoData *request)
+{
+	rp_peer_session_ask(session, request->data, (size_t) request->len,
+						join->timeout_ms > 0 ? join->timeout_ms : REPLY_TIMEOUT_MS);
+}
+
+/* Send as many open requests as fit into a message, without what has arrived of the first. */
+static void
+requests_send(RpJoin *join)
+{
+	RpJoinRequests *requests = &join->requests;
+	P2pCopy *several;
+	StringInfo message;
+	P2pWriter w;
+
+	requests->nsent = 1;
+	requests->is_continued = requests->received > 0;
+	if (!requests->is_resumable && list_length(requests->open) == 1)
+	{
+		request_send(join, join->donor, linitial(requests->open));
+		return;
+	}
+	several = palloc0_object(P2pCopy);
+	several->what = P2P_COPY_SEVERAL;
+	several->first_block = requests->received;
+	several->since_xid = requests->crc;
+	FIN_CRC32C(several->since_xid);
+	p2p_writer_init(&w, palloc(P2P_COPY_MAX_REQUESTS), P2P_COPY_MAX_REQUESTS);
+	for (int i = 0; i < Min(list_length(requests->open), MAX_SEVERAL); i++)
+	{
+		const StringInfoData *request = list_nth(requests->open, i);
+
+		p2p_put_block(&w, request->data, (size_t) request->len);
+		if (w.overflow)
+			break;
+		several->keys_length = w.length;
+		requests->nsent = i + 1;
+	}
+	several->keys = w.data;
+	message = request_encode(several);
+	request_send(join, join->donor, message);
+	request_free(message);
+	pfree(w.data);
+	pfree(several);
+}
+
+/* Add a request to the open ones. */
+static void
+request_add(RpJoin *join, const P2pCopy *copy)
+{
+	MemoryContext old = MemoryContextSwitchTo(join->memory);
+
+	join->requests.open = lappend(join->requests.open, request_encode(copy));
+	MemoryContextSwitchTo(old);
+}
+
+void
+rp_join_ask_ahead(RpJoin *join, const P2pCopy *copy)
+{
+	if (join->requests.can_ask_ahead)
+		request_add(join, copy);
+}
+
+/* ERROR unless this is the request that was announced. */
+static void
+announced_required(const RpJoin *join, const P2pCopy *copy)
+{
+	const StringInfoData *announced = linitial(join->requests.open);
+	StringInfo request = request_encode(copy);
+
+	if (request->len != announced->len || memcmp(request->data, announced->data, request->len) != 0)
+		elog(ERROR, "request %d is not the one that was announced", (int) copy->what);
+	request_free(request);
+}
+
+void
+rp_join_ask(RpJoin *join, const P2pCopy *copy)
+{
+	RpJoinRequests *requests = &join->requests;
+
+	/* the caller has caught an error of the session */
+	if (requests->is_reading)
+		rp_join_donor_error(join, "An earlier request has failed.");
+	if (requests->open == NIL)
+		request_add(join, copy);
+	else
+		announced_required(join, copy);
+	requests->is_reading = true;
+	requests->answered = requests->has_changed = false;
+	requests->received = 0;
+	INIT_CRC32C(requests->crc);
+	if (requests->nsent == 0)
+		requests_send(join);
+}
+
+/* Send a request in a new session, and drop its answer. Returns false and *error if it fails. */
+static bool
+session_call(const RpJoin *join, RpPeerSession *session, const P2pCopy *copy, char **error)
+{
+	bool complete = false;
+	const char *bytes;
+	size_t length;
+	RpPeerReply got;
+
+	request_send(join, session, request_encode(copy));
+	do
+		got = rp_peer_answer_next(session, &complete, &bytes, &length, error);
+	while (got == RP_PEER_REPLY);
+	return got == RP_PEER_DONE;
+}
+
+/* Return whether a connection has failed because of the server, and not because of the line. */
+static bool
+server_has_refused(const char *error)
+{
+	return strstr(error, strerror(ECONNREFUSED)) != NULL || strstr(error, "FATAL") != NULL ||
+		   strstr(error, RP_OTHER_NODE_TEXT) != NULL;
+}
+
+/*
+ * Try once to replace the broken session by one with the same snapshot. After a failure, *error
+ * says why, and the session is still resumable if another try can help.
+ */
+static bool
+session_replace(RpJoin *join, char **error)
+{
+	RpJoinRequests *requests = &join->requests;
+	RpPeerSession *session = session_open(join, error);
+	P2pCopy begin = {.what = P2P_COPY_BEGIN,
+					 .lock_wait_ms = requests->lock_wait_ms,
+					 .after = join->vector};
+	const P2pCopy lock = {.what = P2P_COPY_LOCK_AGAIN};
+
+	if (session == NULL)
+	{
+		requests->is_resumable = !server_has_refused(*error);
+		return false;
+	}
+	strlcpy(begin.snapshot, join->snapshot, sizeof(begin.snapshot));
+	if (!session_call(join, session, &begin, error) ||
+		(requests->holds_locks && !session_call(join, session, &lock, error)))
+	{
+		requests->is_resumable = rp_peer_session_was_cut(session);
+		rp_peer_close(session);
+		return false;
+	}
+	rp_peer_close(join->donor);
+	join->donor = session;
+	requests->nsent = 0;
+	return true;
+}
+
+/* Continue a failed session on a new connection. If that is impossible, *error may get a reason. */
+static bool
+session_resume(RpJoin *join, char **error)
+{
+	RpJoinRequests *requests = &join->requests;
+	MemoryContext old = MemoryContextSwitchTo(join->memory);
+
+	if (requests->cut_us == 0)
+		requests->cut_us = rp_monotonic_us();
+	while (requests->is_resumable && rp_peer_session_was_cut(join->donor) &&
+		   rp_monotonic_us() - requests->cut_us < RP_KEEP_SNAPSHOT_US)
+	{
+		if (session_replace(join, error))
+		{
+			MemoryContextSwitchTo(old);
+			ereport(LOG, errmsg("the connection to the sponsor broke: continuing on a new one"),
+					errhidecontext(true));
+			return true;
+		}
+		if (requests->is_resumable)
+			rp_worker_wait(join->node, RP_WORKER_JOIN, RECONNECT_MS);
+	}
+	MemoryContextSwitchTo(old);
+	requests->is_resumable = false;
+	return false;
+}
+
+void
+rp_join_donor_attend(RpJoin *join)
+{
+	char *error;
+
+	Assert(join->requests.open == NIL);
+	if (join->requests.is_resumable && !rp_peer_session_is_open(join->donor) &&
+		session_resume(join, &error))
+		join->requests.cut_us = 0;
 }
 
 /* Raise the ERROR that an answer is malformed. */
@@ -199,26 +417,75 @@ answer_error(void)
 			errhint("Use the same version of replp2p on both servers."));
 }
 
+/* Count the bytes of a reply. Remove the byte with which a continued answer begins. */
+static void
+reply_take(RpJoinRequests *requests, const char **bytes, size_t *length)
+{
+	if (requests->is_continued && *length > 0)
+	{
+		requests->is_continued = false;
+		requests->has_changed = **bytes != 1;
+		(*bytes)++;
+		(*length)--;
+	}
+	if (*length > 0 || requests->answered)
+		requests->cut_us = 0;
+	COMP_CRC32C(requests->crc, *bytes, *length);
+	requests->received += *length;
+}
+
+/* Like rp_join_answer_next(). An answer that has changed since the last connection just ends. */
+static bool
+answer_next(RpJoin *join, const char **bytes, size_t *length)
+{
+	RpJoinRequests *requests = &join->requests;
+
+	if (!requests->is_reading)
+		return false;
+	while (!requests->answered || requests->nsent == 1)
+	{
+		char *error;
+		RpPeerReply got =
+			rp_peer_answer_next(join->donor, &requests->answered, bytes, length, &error);
+
+		if (got == RP_PEER_REPLY)
+		{
+			reply_take(requests, bytes, length);
+			return true;
+		}
+		/* if only the end of the statement is lost, the next request connects again */
+		if (got == RP_PEER_DONE ||
+			(requests->answered && requests->is_resumable && rp_peer_session_was_cut(join->donor)))
+			break;
+		if (error == NULL)
+			answer_error();
+		if (!session_resume(join, &error))
+			rp_join_donor_error(join, error);
+		requests_send(join);
+	}
+	if (requests->is_continued)
+		answer_error();
+	request_free(linitial(requests->open));
+	requests->open = list_delete_first(requests->open);
+	requests->nsent--;
+	requests->is_reading = false;
+	return false;
+}
+
 bool
 rp_join_answer_next(RpJoin *join, const char **bytes, size_t *length)
 {
-	char *error;
-
-	switch (rp_peer_answer_next(join->donor, &join->answered, bytes, length, &error))
-	{
-		case RP_PEER_REPLY:
-			return true;
-		case RP_PEER_DONE:
-			return false;
-		case RP_PEER_FAILED:
-			break;
-	}
-	if (error == NULL)
-		answer_error();
-	rp_join_donor_error(join, error);
+	if (answer_next(join, bytes, length))
+		return true;
+	if (join->requests.has_changed)
+		rp_join_donor_error(join, "The data have changed while the connection was broken.");
+	return false;
 }
 
-/* Send a request, and collect the whole answer. */
+/*
+ * Send a request, and collect the whole answer. Some lists do not depend on the snapshot alone,
+ * such as the states of sequences. If one has changed between two connections, ask again.
+ */
 static void
 answer_collect(RpJoin *join, const P2pCopy *copy, StringInfo answer)
 {
@@ -226,9 +493,13 @@ answer_collect(RpJoin *join, const P2pCopy *copy, StringInfo answer)
 	size_t length;
 
 	initStringInfo(answer);
-	rp_join_ask(join, copy);
-	while (rp_join_answer_next(join, &bytes, &length))
-		appendBinaryStringInfo(answer, bytes, (int) length);
+	do
+	{
+		resetStringInfo(answer);
+		rp_join_ask(join, copy);
+		while (answer_next(join, &bytes, &length))
+			appendBinaryStringInfo(answer, bytes, (int) length);
+	} while (join->requests.has_changed);
 }
 
 char *
@@ -295,6 +566,9 @@ transaction_begin(RpJoin *join, const char *snapshot, uint32 lock_wait_ms)
 	join->seen = rp_join_text(rows, 0, RP_LIST_BEGIN_SEEN);
 	join->seen_xmin = rp_join_number(rows, 0, RP_LIST_BEGIN_XMIN);
 	join->may_copy_all = rp_join_bool(rows, 0, RP_LIST_BEGIN_IS_JOINING);
+	join->requests.lock_wait_ms = lock_wait_ms;
+	join->requests.can_ask_ahead =
+		join->may_copy_all && rp_peer_session_speaks(join->donor, P2P_PROTOCOL_RESUMING);
 }
 
 void
@@ -310,6 +584,21 @@ void
 rp_join_snapshot_import(RpJoin *join, uint32 lock_wait_ms)
 {
 	transaction_begin(join, pstrdup(join->snapshot), lock_wait_ms);
+	join->requests.is_resumable = join->requests.can_ask_ahead && join->donor_name == NULL;
+}
+
+void
+rp_join_snapshot_keep(RpJoin *join)
+{
+	const RpJoinRows *rows;
+
+	if (!join->requests.can_ask_ahead)
+		return;
+	rows = rp_join_list(join, P2P_COPY_KEEP);
+	if (rows->nrows != 1)
+		answer_error();
+	strlcpy(join->snapshot, rp_join_text(rows, 0, 0), sizeof(join->snapshot));
+	join->requests.is_resumable = join->requests.holds_locks = true;
 }
 
 void
@@ -318,6 +607,7 @@ rp_join_snapshot_end(RpJoin *join)
 	StringInfoData answer;
 	P2pCopy *copy = palloc0(sizeof(P2pCopy));
 
+	join->requests.is_resumable = join->requests.can_ask_ahead = false;
 	copy->what = P2P_COPY_END;
 	answer_collect(join, copy, &answer);
 }

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "nodes/pg_list.h"
+#include "port/pg_crc32c.h"
 
 #include "p2p_copy.h"
 
@@ -16,6 +17,24 @@
 #include "node/subjects/join_progress.h"
 #include "query/catalog.h"
 #include "server/compat_version.h"
+
+/* The requests in the session with a donor, and how much of the current answer has arrived. */
+typedef struct RpJoinRequests
+{
+	List *open;        /* StringInfo for each request that is not answered; the current one first */
+	int nsent;         /* so many of them were sent on the present connection */
+	bool is_reading;   /* the caller has asked, and has not got the end of the answer */
+	bool answered;     /* the last reply to the current request has arrived */
+	uint64 received;   /* bytes of the current answer */
+	pg_crc32c crc;     /* of these, not finished */
+	bool is_continued; /* the next byte tells whether the answer still begins with these */
+	bool has_changed;  /* it does not */
+	bool can_ask_ahead; /* the donor answers SEVERAL */
+	bool is_resumable;  /* a new connection can replace a broken one */
+	bool holds_locks;   /* and must then lock the donor's tables again */
+	uint32 lock_wait_ms;
+	int64 cut_us; /* monotonic: when a connection broke, if nothing has arrived since; else 0 */
+} RpJoinRequests;
 
 /*
  * The state of an attempt to join, including the session with one donor. The join worker has one
@@ -59,7 +78,7 @@ typedef struct RpJoin
 	List *others;   /* an RpJoin for each other donor; set only in the join worker */
 	bool copied;    /* the attempt has begun to copy tables (join/tables/pieces.c) */
 	bool is_member; /* this is no join: an active node copies one table (placement/fill.c) */
-	bool answered;  /* the last reply to the current request has arrived */
+	RpJoinRequests requests;
 } RpJoin;
 
 /* Return whether this database has had the tables, and so the roles and sequences, of the group. */
@@ -109,9 +128,24 @@ void rp_join_donor_open(RpJoin *join);
 void rp_join_snapshot_take(RpJoin *join, uint32 lock_wait_ms);
 /* Like rp_join_snapshot_take(), but use the exported snapshot named in join->snapshot. */
 void rp_join_snapshot_import(RpJoin *join, uint32 lock_wait_ms);
+/*
+ * Ask the donor to keep the snapshot of rp_join_snapshot_take() if the connection breaks. From now
+ * on, the session and its answers continue on a new connection. This changes join->snapshot.
+ */
+void rp_join_snapshot_keep(RpJoin *join);
+/*
+ * Replace a broken connection between two requests, before the donor gives up the snapshot. If that
+ * is impossible, the next request fails.
+ */
+void rp_join_donor_attend(RpJoin *join);
 /* End the transaction at the donor. */
 void rp_join_snapshot_end(RpJoin *join);
 
+/*
+ * Announce a request, so that it is sent together with the previous ones. The next calls of
+ * rp_join_ask() must have the announced requests, in the same order. Not for lists.
+ */
+void rp_join_ask_ahead(RpJoin *join, const P2pCopy *copy);
 /*
  * Send a COPY request to the donor. The caller must then call rp_join_answer_next() until it
  * returns false.

@@ -97,6 +97,8 @@ rp_format_begin(RpCopyAnswer *answer, TupleDesc desc, const List *columns)
 	format->row =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p copied row", ALLOCSET_DEFAULT_SIZES);
 	binary = format->binary;
+	/* the receiver expects all names in one reply */
+	rp_answer_reserve(answer, (size_t) list_length(columns) * 2 * NAMEDATALEN);
 	rp_answer_put(answer, &binary, 1);
 	rp_answer_put_u32(answer, (uint32) list_length(columns));
 	foreach(cell, columns)

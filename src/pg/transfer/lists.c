@@ -320,6 +320,28 @@ rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock)
 	rp_catalog_close(&catalog);
 }
 
+void
+rp_copy_tables_lock_again(void)
+{
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	tables_lock(list_sql(P2P_COPY_TABLES), palloc0_object(P2pCopy));
+	/* the query sees pg_class as the snapshot does, and the function as it is now */
+	if (rp_catalog_run(
+			"SELECT c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
+			" WHERE c.relkind = 'r' AND c.relfilenode <> 0"
+			" AND c.relfilenode IS DISTINCT FROM pg_relation_filenode(c.oid)"
+			" AND replp2p._is_user_table(c, n)"
+			" AND NOT EXISTS (SELECT FROM replp2p.excluded_tables WHERE relation = c.oid)",
+			SPI_OK_SELECT, NULL, 0) > 0)
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("table \"%s\" was truncated, rewritten or dropped during the copy",
+					   NameStr(*DatumGetName(rp_column(0, 1)))),
+				errhint("The join is retried automatically."));
+	rp_catalog_close(&catalog);
+}
+
 Oid
 rp_copy_replicated_table(const char *schema, const char *table, bool *excluded)
 {

@@ -19,6 +19,11 @@
  * rewrite them.
  */
 void rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock);
+/*
+ * Lock the tables of the list TABLES, in place of a session whose connection has broken. ERROR if
+ * one of them has a new file since the snapshot, so that its blocks have other rows.
+ */
+void rp_copy_tables_lock_again(void);
 
 /*
  * A query that has a row if this node has failed transactions, or has skipped changes. It has no

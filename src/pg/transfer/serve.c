@@ -39,6 +39,11 @@
  * The session is idle for as long as the joining node builds its indexes, for example, so there is
  * no time limit. But the session is terminated when the node is not joining any more
  * (rp_copy_end_others).
+ *
+ * If the connection breaks, a new session imports the snapshot from its keeper (keeper.c), and
+ * locks the tables again. In the same snapshot, a request for rows or for the schema has the same
+ * answer. So the backend computes it again, and sends only the bytes that the joining node lacks.
+ * A checksum tells whether the other bytes are the same.
  */
 #include "postgres.h"
 
@@ -71,6 +76,7 @@
 #include "transfer/changed_catalogs.h"
 #include "transfer/changed_tables.h"
 #include "transfer/dump.h"
+#include "transfer/keeper.h"
 #include "transfer/lists.h"
 #include "transfer/misread.h"
 #include "transfer/send_rows.h"
@@ -85,9 +91,10 @@ static struct
 {
 	LocalTransactionId id; /* 0 = none */
 	char snapshot[RP_SNAPSHOT_NAME_SIZE];
-	P2pVector vector; /* of the snapshot; empty if it was imported */
+	P2pVector vector; /* of the snapshot; if it was imported, as the peer has named it */
 } transaction;
 
+static void several_answer(const P2pCopy *several, RpCopyAnswer *answer);
 static void caller_check(RpNode *node, P2pCopyWhat what);
 static void transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer);
 static void transaction_end(RpNode *node);
@@ -103,6 +110,14 @@ rp_copy_is_open(void)
 		   transaction.id == rp_exchange_transaction();
 }
 
+/* The joining node also requests some lists before BEGIN. */
+static bool
+needs_transaction(P2pCopyWhat what)
+{
+	return what != P2P_COPY_BEGIN && what != P2P_COPY_SHARED_TABLES &&
+		   what != P2P_COPY_MISSING_CHANGES && what != P2P_COPY_MEMBERS;
+}
+
 /* Answer one request. Except for BEGIN, the caller has switched to a superuser. */
 static void
 answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
@@ -111,29 +126,35 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 	bool locks_tables = copy->what == P2P_COPY_TABLES ||
 						(copy->what == P2P_COPY_SHARED_TABLES && rp_copy_is_open());
 
+	if (needs_transaction(copy->what))
+		transaction_check();
 	switch (copy->what)
 	{
 		case P2P_COPY_BEGIN:
 			transaction_begin(copy, answer);
 			break;
 		case P2P_COPY_END:
-			transaction_check();
 			transaction_end(answer->node);
 			break;
+		case P2P_COPY_SEVERAL:
+			several_answer(copy, answer);
+			break;
+		case P2P_COPY_KEEP:
+			rp_answer_put_u32(answer, 1);
+			rp_answer_put_value(answer, rp_keeper_start(answer->node, transaction.snapshot));
+			break;
+		case P2P_COPY_LOCK_AGAIN:
+			rp_copy_tables_lock_again();
+			break;
 		case P2P_COPY_PRE_DATA:
-			transaction_check();
 			schema_send(answer, RP_DUMP_PRE_DATA);
 			break;
 		case P2P_COPY_POST_DATA:
-			transaction_check();
 			schema_send(answer, RP_DUMP_POST_DATA);
 			break;
 		case P2P_COPY_SHARED_TABLES:
 		case P2P_COPY_MISSING_CHANGES:
 		case P2P_COPY_MEMBERS:
-			/* the joining node also requests these before BEGIN */
-			rp_copy_list(answer, copy, locks_tables);
-			break;
 		case P2P_COPY_TABLES:
 		case P2P_COPY_LEFT_MEMBERS:
 		case P2P_COPY_HANDLERS:
@@ -148,27 +169,21 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_RIGHTS:
 		case P2P_COPY_OBJECTS:
 		case P2P_COPY_PRIVILEGES:
-			transaction_check();
 			rp_copy_list(answer, copy, locks_tables);
 			break;
 		case P2P_COPY_SCHEMA_FACTS:
-			transaction_check();
 			facts_send(answer);
 			break;
 		case P2P_COPY_COMPARISONS:
-			transaction_check();
 			comparisons_send(answer);
 			break;
 		case P2P_COPY_CHANGED_TABLES:
-			transaction_check();
 			rp_changed_tables_send(answer, &copy->after, &transaction.vector);
 			break;
 		case P2P_COPY_TRANSACTION:
-			transaction_check();
 			rp_transaction_send(answer, &copy->after, &transaction.vector);
 			break;
 		case P2P_COPY_VOIDS:
-			transaction_check();
 			rp_voids_send(answer, &copy->after, &transaction.vector);
 			break;
 		case P2P_COPY_INSERTED_KEYS:
@@ -182,10 +197,32 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_CHANGED_ROWS:
 		case P2P_COPY_SPECIAL_ROWS:
 		case P2P_COPY_VIEW_ROWS:
-			transaction_check();
 			rp_copy_rows(answer, copy, &transaction.vector);
 			break;
 	}
+}
+
+/* Answer the requests in SEVERAL, one after the other. */
+static void
+several_answer(const P2pCopy *several, RpCopyAnswer *answer)
+{
+	P2pReader requests;
+
+	rp_answer_resume(answer, several->first_block, several->since_xid);
+	p2p_reader_init(&requests, several->keys, several->keys_length);
+	do
+	{
+		RpScratch scratch = rp_scratch_begin();
+		P2pCopy *copy = palloc0_object(P2pCopy);
+
+		if (p2p_get_copy_of_several(&requests, copy) != P2P_OK)
+			ereport(ERROR, errcode(ERRCODE_PROTOCOL_VIOLATION),
+					errmsg("the joining node has sent an invalid request"));
+		answer_request(copy, answer);
+		rp_scratch_end(scratch);
+		if (p2p_reader_left(&requests) > 0)
+			rp_answer_next(answer);
+	} while (p2p_reader_left(&requests) > 0);
 }
 
 void
@@ -220,6 +257,11 @@ rp_copy_end_others(RpNode *node)
 		if (copying[i].pid == 0 || rp_member_is_joining(node, &copying[i].peer) ||
 			(copying[i].one_table && rp_member_is_present(node, &copying[i].peer)))
 			continue;
+		if (copying[i].keeps)
+		{
+			rp_keeper_wake(copying[i].pid);
+			continue;
+		}
 		ereport(LOG,
 				errmsg("terminating session with PID %d, in which a node copies this one that is "
 					   "not joining any more",
@@ -275,6 +317,8 @@ session_prepare(const P2pCopy *copy)
 	SetConfigOption("idle_in_transaction_session_timeout", "0", PGC_USERSET, PGC_S_SESSION);
 	SetConfigOption("idle_session_timeout", "0", PGC_USERSET, PGC_S_SESSION);
 	SetConfigOption("jit", "off", PGC_USERSET, PGC_S_SESSION); /* the lists only look expensive */
+	/* an answer that is resumed must have its rows in the same order */
+	SetConfigOption("synchronize_seqscans", "off", PGC_USERSET, PGC_S_SESSION);
 	/* the joining node parses our statements, and compares our names with its own */
 	SetConfigOption("standard_conforming_strings", "on", PGC_USERSET, PGC_S_OVERRIDE);
 	SetConfigOption("quote_all_identifiers", "off", PGC_USERSET, PGC_S_OVERRIDE);
@@ -340,7 +384,7 @@ transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer)
 						  "because very many commit at once."),
 				errhint("The join is retried automatically. A node with less load may be a better "
 						"sponsor."));
-	p2p_vector_clear(&transaction.vector);
+	transaction.vector = copy->after;
 	if (vector[0] != '\0')
 		(void) rp_snapshot_vector_read(vector, &transaction.vector, &stamp);
 	rp_catalog_open(&catalog);

@@ -46,7 +46,7 @@
 #include "tables/excluded.h"
 #include "transfer/list_columns.h"
 
-/* Blocks of a piece: 16 MB of the table. */
+/* Blocks of a piece: 16 MB of the table, with its TOAST table. */
 #define PIECE_BLOCKS 2048
 /*
  * Pieces whose snapshot is more than this many xids old are copied again, because renew.c could
@@ -158,8 +158,11 @@ table_plan(const RpJoinTable *table, Oid relation)
 					 rp_arg_text(table->key_is_primary ? table->key : NULL),
 					 rp_arg_bytes(table->other ? &table->other->donor_id : NULL, P2P_ID_SIZE),
 					 rp_arg_text(table->other ? table->other->vector_text : NULL)};
-	int64 npieces = Max((table->blocks + PIECE_BLOCKS - 1) / PIECE_BLOCKS, 1);
-	RpArg sizes[] = {rp_arg_oid(relation), rp_arg_int8(npieces), rp_arg_int8(PIECE_BLOCKS),
+	/* how many blocks of all kinds there are for each block of the table itself */
+	int64 weight = Max(table->bytes / BLCKSZ / Max(table->blocks, 1), 1);
+	int64 blocks = Max(PIECE_BLOCKS / weight, 1);
+	int64 npieces = Max((table->blocks + blocks - 1) / blocks, 1);
+	RpArg sizes[] = {rp_arg_oid(relation), rp_arg_int8(npieces), rp_arg_int8(blocks),
 					 rp_arg_int8(table->bytes)};
 
 	rp_catalog_run(

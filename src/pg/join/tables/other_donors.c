@@ -55,6 +55,8 @@
 
 /* How long a donor's session may wait for a lock on a table. */
 #define LOCK_WAIT_MS 2000
+/* Smaller tables come from the sponsor, because each patch takes up to three round trips. */
+#define LEAST_TABLE_BYTES (1024 * 1024)
 /*
  * A member is not used if it lacks more than this many of the sponsor's transactions. The patch
  * would be too large.
@@ -472,7 +474,7 @@ table_assign(RpJoin *join, RpJoinTable *table, Share *shares)
 	int best = sponsor;
 	const RpJoinFacts *facts = NULL;
 
-	for (int i = 0; i < sponsor; i++)
+	for (int i = 0; i < sponsor && table->bytes >= LEAST_TABLE_BYTES; i++)
 	{
 		const RpJoinFacts *there =
 			shared_facts(join, list_nth(join->others, i), table->schema, table->name);

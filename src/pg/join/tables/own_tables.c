@@ -107,20 +107,19 @@ schema_states_take_over(void)
 							  SPI_OK_SELECT, NULL, 0);
 }
 
-void
-rp_join_own_tables_copy(RpJoin *join)
+/* Open the tables of replp2p that this node copies, and announce the requests for their rows. */
+static List *
+special_tables_open(RpJoin *join, P2pCopy *copy)
 {
 	RpJoinRows *rows = rp_join_list(join, P2P_COPY_SPECIAL_TABLES);
-	P2pCopy *copy = palloc(sizeof(P2pCopy));
+	List *tables = NIL;
 
 	for (int i = 0; i < rows->nrows; i++)
 	{
 		const char *schema = rp_join_text(rows, i, RP_LIST_SPECIAL_SCHEMA);
 		const char *table = rp_join_text(rows, i, RP_LIST_SPECIAL_NAME);
 		Oid relation = rp_table_of(schema, table);
-		Relation rel;
 
-		rp_worker_check(join->node, RP_WORKER_JOIN);
 		/* a rewind has applied all rows of some tables already, and a relay needs only a few */
 		if (join->rewinds ? rp_table_is_never_void(schema, table)
 						  : rp_node_is_relay(join->node) && !is_about_group(schema, table))
@@ -129,11 +128,29 @@ rp_join_own_tables_copy(RpJoin *join)
 			ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
 					errmsg("table \"%s.%s\" of the sponsor does not exist here", schema, table),
 					errhint("Use the same version of replp2p on both servers."));
-		rel = table_open(relation, RowExclusiveLock);
+		tables = lappend(tables, table_open(relation, RowExclusiveLock));
+		rp_join_request(copy, P2P_COPY_SPECIAL_ROWS, llast(tables));
+		rp_join_ask_ahead(join, copy);
+	}
+	return tables;
+}
+
+void
+rp_join_own_tables_copy(RpJoin *join)
+{
+	P2pCopy *copy = palloc(sizeof(P2pCopy));
+	List *tables = special_tables_open(join, copy);
+	ListCell *cell;
+
+	foreach(cell, tables)
+	{
+		Relation rel = lfirst(cell);
+
+		rp_worker_check(join->node, RP_WORKER_JOIN);
+		rp_join_request(copy, P2P_COPY_SPECIAL_ROWS, rel);
 		/* a former member still has its old rows */
 		if (rp_join_had_tables(join))
-			special_rows_clear(schema, table, rel);
-		rp_join_request(copy, P2P_COPY_SPECIAL_ROWS, rel);
+			special_rows_clear(copy->schema, copy->table, rel);
 		(void) rp_join_copy_rows(join, copy, rel);
 		table_close(rel, NoLock);
 	}

@@ -4,7 +4,8 @@
  *
  * A piece is a range of blocks of a table at the donor, or a whole table if it is small. One
  * transaction locks the piece, inserts its rows, and records that it is copied (plan.c). So each
- * row is copied exactly once, even if a process dies.
+ * row is copied exactly once, even if a process dies. Small pieces share a transaction, and one
+ * round trip.
  *
  *	  join worker   Takes the sponsor's snapshot, and keeps it in the transaction of its session.
  *					Publishes name and stamp of the snapshot in shared memory (RpJoinProgress).
@@ -19,8 +20,8 @@
  * members, and continues with the sponsor. Tables that the copiers have not completed from another
  * member are copied from the sponsor instead.
  *
- * A copier can outlive its join worker, but then completes at most one piece. This piece is valid:
- * like every piece, it is recorded together with its snapshot.
+ * A copier can outlive its join worker, but then completes at most one transaction. Its pieces are
+ * valid: like every piece, they are recorded together with their snapshot.
  *
  * Locks at the donor. The session of the join worker has locked all tables there. If another
  * session requests an ACCESS EXCLUSIVE lock on one of them, it waits for the join worker. A copier
@@ -56,48 +57,71 @@
 #include "transfer/receive_table.h"
 
 #define COPIER_LOCK_WAIT_MS 2000
-/* Smaller pieces are committed asynchronously. After a crash they may have to be copied again. */
+/*
+ * A transaction takes further pieces until it has this size. Smaller ones are committed
+ * asynchronously. After a crash they may have to be copied again.
+ */
 #define DURABLE_BYTES (1024 * 1024)
+/* Each piece of a transaction needs a few locks. */
+#define MAX_PIECES 64
 
 /* The copiers that this join worker has started. */
 static BackgroundWorkerHandle *copiers[RP_JOIN_WORKERS_LIMIT];
 static int ncopiers;
 
-/* Copy the next piece after *piece, and describe it there. Returns false if none is free. */
-static bool
-piece_copy(RpJoin *join, RpJoinPiece *piece)
+/* Lock the table of a piece, and fill in the request for its rows. */
+static Relation
+piece_open(const RpJoinPiece *piece, P2pCopy *copy)
 {
-	bool taken;
+	Relation rel = table_open(piece->relation, RowExclusiveLock);
+
+	rp_join_request(copy, P2P_COPY_ROWS, rel);
+	copy->first_block = (uint64) piece->first_block;
+	copy->end_block = piece->end_block < 0 ? P2P_COPY_TO_END : (uint64) piece->end_block;
+	return rel;
+}
+
+/*
+ * Copy the next free pieces after *last in one transaction, and describe the last of them there.
+ * Returns false if none is free.
+ */
+static bool
+next_pieces_copy(RpJoin *join, RpJoinPiece *last)
+{
+	RpJoinPiece pieces[MAX_PIECES];
+	P2pCopy *copy = palloc(sizeof(P2pCopy));
+	int64 bytes = 0;
+	int n = 0;
 
 	rp_join_write_begin(join);
-	taken = rp_join_piece_take(join, piece);
-	if (taken)
+	while (n < MAX_PIECES && bytes < DURABLE_BYTES && rp_join_piece_take(join, last))
 	{
-		Relation rel = table_open(piece->relation, RowExclusiveLock);
-		P2pCopy *copy = palloc(sizeof(P2pCopy));
-		int64 rows;
+		pieces[n++] = *last;
+		bytes += last->bytes;
+		table_close(piece_open(last, copy), NoLock);
+		rp_join_ask_ahead(join, copy);
+	}
+	for (int i = 0; i < n; i++)
+	{
+		Relation rel = piece_open(&pieces[i], copy);
+		int64 rows = rp_join_copy_rows(join, copy, rel);
 
-		rp_join_request(copy, P2P_COPY_ROWS, rel);
-		copy->first_block = (uint64) piece->first_block;
-		copy->end_block = piece->end_block < 0 ? P2P_COPY_TO_END : (uint64) piece->end_block;
-		rows = rp_join_copy_rows(join, copy, rel);
 		table_close(rel, NoLock);
-		rp_join_piece_set_done(join, piece, rows);
-		if (piece->bytes >= DURABLE_BYTES)
-			ForceSyncCommit();
+		rp_join_piece_set_done(join, &pieces[i], rows);
 		RP_CRASH_POINT("join_before_piece");
 	}
+	if (bytes >= DURABLE_BYTES)
+		ForceSyncCommit();
 	rp_join_write_commit(join);
-	if (taken)
-	{
-		RP_CRASH_POINT("join_after_piece");
-		if (join->donor_name != NULL)
-			RP_CRASH_POINT("join_after_other_piece");
-		LWLockAcquire(&join->node->join->lock, LW_EXCLUSIVE);
-		join->node->join->bytes_processed += piece->bytes;
-		LWLockRelease(&join->node->join->lock);
-	}
-	return taken;
+	if (n == 0)
+		return false;
+	RP_CRASH_POINT("join_after_piece");
+	if (join->donor_name != NULL)
+		RP_CRASH_POINT("join_after_other_piece");
+	LWLockAcquire(&join->node->join->lock, LW_EXCLUSIVE);
+	join->node->join->bytes_processed += bytes;
+	LWLockRelease(&join->node->join->lock);
+	return true;
 }
 
 /* Return whether the join worker for which this process copies is still running. */
@@ -125,7 +149,7 @@ pieces_copy(RpJoin *join)
 	{
 		rp_worker_check(join->node, RP_WORKER_JOIN);
 		MemoryContextSwitchTo(context);
-		taken = piece_copy(join, &piece);
+		taken = next_pieces_copy(join, &piece);
 		MemoryContextSwitchTo(join->memory);
 		MemoryContextReset(context);
 	}

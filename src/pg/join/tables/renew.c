@@ -35,15 +35,44 @@
 #include "transfer/key_table.h"
 #include "transfer/receive_table.h"
 
-/* Bring one table to the snapshot. */
-static void
-table_renew(RpJoin *join, const RpJoinStale *stale)
+/* Open a stale table, and fill in the request for its old keys. */
+static Relation
+stale_open(const RpJoinStale *stale, P2pCopy *copy)
 {
 	Relation rel = table_open(stale->relation, RowExclusiveLock);
-	P2pCopy *copy = palloc(sizeof(P2pCopy));
 
 	rp_join_request(copy, P2P_COPY_OLD_KEYS, rel);
 	copy->since_xid = (uint32) stale->since_xmin;
+	return rel;
+}
+
+/* Return the stale tables, in join->memory, and announce the requests of table_renew() for all. */
+static List *
+renewals_announce(RpJoin *join, P2pCopy *copy)
+{
+	List *tables;
+	ListCell *cell;
+
+	rp_join_write_begin(join);
+	MemoryContextSwitchTo(join->memory);
+	tables = rp_join_stale_tables(join);
+	foreach(cell, tables)
+	{
+		table_close(stale_open(lfirst(cell), copy), RowExclusiveLock);
+		rp_join_ask_ahead(join, copy);
+		copy->what = P2P_COPY_NEW_ROWS;
+		rp_join_ask_ahead(join, copy);
+	}
+	rp_join_write_commit(join);
+	return tables;
+}
+
+/* Bring one table to the snapshot. */
+static void
+table_renew(RpJoin *join, const RpJoinStale *stale, P2pCopy *copy)
+{
+	Relation rel = stale_open(stale, copy);
+
 	(void) rp_key_table_fill(join, copy, rel, stale->key);
 	(void) rp_key_table_delete(rel, false);
 	rp_key_table_drop();
@@ -56,19 +85,15 @@ table_renew(RpJoin *join, const RpJoinStale *stale)
 void
 rp_join_renew(RpJoin *join)
 {
-	for (;;)
-	{
-		List *stale;
+	P2pCopy *copy = palloc(sizeof(P2pCopy));
+	List *tables = renewals_announce(join, copy);
+	ListCell *cell;
 
+	foreach(cell, tables)
+	{
+		rp_join_phase_set(join->node, "renewing", NULL);
 		rp_join_write_begin(join);
-		stale = rp_join_stale_tables(join);
-		if (stale != NIL)
-		{
-			rp_join_phase_set(join->node, "renewing", NULL);
-			table_renew(join, linitial(stale));
-		}
+		table_renew(join, lfirst(cell), copy);
 		rp_join_write_commit(join);
-		if (stale == NIL)
-			return;
 	}
 }

@@ -362,6 +362,7 @@ indexes_create(RpJoin *join, List *statements, const List *operators)
 		if (!OidIsValid(statement->index_on))
 			continue;
 		rp_worker_check(join->node, RP_WORKER_JOIN);
+		rp_join_donor_attend(join);
 		rp_join_write_begin(join);
 		if (!rp_join_step_is_done(statement->text))
 		{

@@ -18,9 +18,11 @@
  * needs.
  *
  * An error ends the attempt. stat_join shows the error, and the worker retries after a delay, which
- * doubles from 1 to 60 seconds. The next attempt keeps what was copied. This also holds if the
- * worker dies: the next worker finds in the catalog how far the join has come (plan.c). The sponsor
- * accepts the invite again, because it comes from the same key.
+ * doubles from 1 to 60 seconds while no attempt gets further than the earlier ones. A broken
+ * connection is usually replaced within the attempt (transfer/donor_session.c). The next attempt
+ *keeps what was copied. This also holds if the worker dies: the next worker finds in the catalog
+ *how far the join has come (plan.c). The sponsor accepts the invite again, because it comes from
+ *the same key.
  *
  * If a database joins again and its sponsor is lost, another member becomes the sponsor. That
  * member must know the admission, or inherit the invite (successor.c). Such a join copies all rows
@@ -181,6 +183,19 @@ retry_wait(RpNode *node, int64 end_us)
 		rp_worker_wait(node, RP_WORKER_JOIN, left_us / 1000 + 1);
 }
 
+/* Return whether the last attempt has kept more rows or indexes than any before it. */
+static bool
+attempt_has_advanced(RpNode *node)
+{
+	static int64 furthest = 0;
+	int64 before = furthest;
+
+	LWLockAcquire(&node->join->lock, LW_SHARED);
+	furthest = Max(furthest, node->join->bytes_processed + node->join->indexes_processed);
+	LWLockRelease(&node->join->lock);
+	return furthest > before;
+}
+
 /* Run the join worker of a database. */
 void
 rp_join_main(Datum dboid)
@@ -212,6 +227,8 @@ rp_join_main(Datum dboid)
 			rp_backoff_reset(&retry);
 		else if (status == RP_NODE_REWINDING)
 			rp_backoff_fail(&retry, REWIND_FIRST_MS, REWIND_LAST_MS);
+		else if (attempt_has_advanced(node))
+			rp_backoff_set(&retry, RETRY_FIRST_MS);
 		else
 			rp_backoff_fail(&retry, RETRY_FIRST_MS, RETRY_LAST_MS);
 		retry_wait(node, retry.due_us);
@@ -406,6 +423,7 @@ snapshots_take(RpJoin *join)
 		rp_join_snapshot_take(join, LOCK_WAIT_MS);
 	}
 	rp_join_donors_drop_ahead(join);
+	rp_join_snapshot_keep(join);
 }
 
 /* Copy the sponsor. This changes the status from joining to catchup. */

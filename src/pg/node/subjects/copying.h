@@ -25,10 +25,12 @@ struct RpNode;
 /* A process that takes part in a copy of tables. Each process writes its own entry. */
 typedef struct RpCopying
 {
-	pid_t pid;      /* 0 = free entry */
-	P2pId peer;     /* the other node */
-	bool one_table; /* a member copies one table; false = the copy of a join */
-	bool holds;     /* the process has called rp_copying_hold() */
+	pid_t pid;         /* 0 = free entry */
+	P2pId peer;        /* the other node */
+	bool one_table;    /* a member copies one table; false = the copy of a join */
+	bool holds;        /* the process has called rp_copying_hold() */
+	bool keeps;        /* the process is the keeper of the peer's snapshot (transfer/keeper.c) */
+	char snapshot[64]; /* the name that a session and a keeper pass to each other */
 } RpCopying;
 
 /* All processes of this node that take part in a copy of tables, in shared memory. */

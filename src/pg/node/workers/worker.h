@@ -101,6 +101,7 @@ PGDLLEXPORT void rp_reader_main(Datum dboid);
 PGDLLEXPORT void rp_large_main(Datum dboid);
 /* Main function of a copier process. The join worker starts it. */
 PGDLLEXPORT void rp_copier_main(Datum dboid);
+PGDLLEXPORT void rp_keeper_main(Datum dboid);
 /*
  * Main functions of the repair and rejoin workers. A backend that executes repair(), sync_table()
  * or rejoin() starts them.
