@@ -7,7 +7,7 @@
  * sent over the connection. An error of the donor ends the attempt. Then the reset of the memory
  * context closes the connection.
  *
- * A broken connection to the sponsor does not end the attempt. The process connects again, imports
+ * A broken connection to a donor does not end the attempt. The process connects again, imports
  * the same snapshot (keeper.c), and asks for the rest of the current answer. Its local transaction
  * stays open, and the caller notices nothing. So even a single large row, a table without a key and
  * the schema can arrive over several connections.
@@ -385,7 +385,7 @@ session_resume(RpJoin *join, char **error)
 		if (session_replace(join, error))
 		{
 			MemoryContextSwitchTo(old);
-			ereport(LOG, errmsg("the connection to the sponsor broke: continuing on a new one"),
+			ereport(LOG, errmsg("the connection to a donor broke: continuing on a new one"),
 					errhidecontext(true));
 			return true;
 		}
@@ -584,7 +584,11 @@ void
 rp_join_snapshot_import(RpJoin *join, uint32 lock_wait_ms)
 {
 	transaction_begin(join, pstrdup(join->snapshot), lock_wait_ms);
-	join->requests.is_resumable = join->requests.can_ask_ahead && join->donor_name == NULL;
+	join->requests.is_resumable = join->requests.can_ask_ahead;
+	/* the join worker would not notice that it has lost its locks at another donor */
+	join->requests.holds_locks = join->requests.is_resumable && join->donor_name != NULL;
+	if (join->requests.holds_locks)
+		answer_collect(join, &(P2pCopy) {.what = P2P_COPY_LOCK_AGAIN}, makeStringInfo());
 }
 
 void

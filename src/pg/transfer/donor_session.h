@@ -61,8 +61,8 @@ typedef struct RpJoin
 	const char *donor_name; /* NULL if the donor is the sponsor */
 	List *facts; /* RpJoinFacts for the donor's tables that can be copied from any member */
 	/* the session with the donor, and the snapshot of its transaction */
-	RpPeerSession *donor;
-	int timeout_ms;                       /* timeout for each reply of the donor; 0 = the default */
+	RpPeerSession *donor; /* replaced if the connection breaks, so do not keep the pointer */
+	int timeout_ms;       /* timeout for each reply of the donor; 0 = the default */
 	char snapshot[RP_SNAPSHOT_NAME_SIZE]; /* the name under which the snapshot is exported */
 	const char *seen;                     /* the snapshot, as text of type pg_snapshot */
 	uint64 seen_xmin;                     /* the snapshot's xmin: all older xids had ended */

@@ -250,13 +250,14 @@ rows_replace(const RpSince *since, Work *work)
 {
 	RpJoin *join = since->join;
 	const RpJoinTable *table = since->table;
-	RpOther sponsor = {.call = {.id = join->sponsor, .session = join->donor}};
+	RpOther sponsor = {.call = {.id = join->sponsor}};
 	RpUnsent *unsent = rp_unsent_begin(since);
 
 	strlcpy(sponsor.name, join->sponsor_name, sizeof(sponsor.name));
 	if (!table->aside && !rp_since_copy(since, &work->rows))
 	{
 		ereport(LOG, errmsg("reading all rows of table \"%s.%s\"", table->schema, table->name));
+		sponsor.call.session = join->donor; /* each COPY request can replace it */
 		if (table->key == NULL)
 			rp_join_table_replace(join, work->relid);
 		else if (table_pass(work, &sponsor, rows_delete) > 0)

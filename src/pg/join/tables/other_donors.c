@@ -370,6 +370,7 @@ donor_prepare(RpJoin *other)
 	before = facts_read(other);
 	rp_join_snapshot_take(other, LOCK_WAIT_MS);
 	other->facts = facts_stable(before, facts_read(other));
+	rp_join_snapshot_keep(other);
 }
 
 /* Return how many transactions the sponsor's snapshot covers and that of a donor does not. */

@@ -18,11 +18,11 @@
  * needs.
  *
  * An error ends the attempt. stat_join shows the error, and the worker retries after a delay, which
- * doubles from 1 to 60 seconds while no attempt gets further than the earlier ones. A broken
- * connection is usually replaced within the attempt (transfer/donor_session.c). The next attempt
- *keeps what was copied. This also holds if the worker dies: the next worker finds in the catalog
- *how far the join has come (plan.c). The sponsor accepts the invite again, because it comes from
- *the same key.
+ * doubles from 1 to 60 seconds while no attempt gets further than the earlier ones. The next
+ * attempt keeps what was copied. This also holds if the worker dies: the next worker finds in the
+ * catalog how far the join has come (plan.c). The sponsor accepts the invite again, because it
+ * comes from the same key. A broken connection is usually replaced within the attempt
+ * (transfer/donor_session.c).
  *
  * If a database joins again and its sponsor is lost, another member becomes the sponsor. That
  * member must know the admission, or inherit the invite (successor.c). Such a join copies all rows
@@ -90,6 +90,11 @@
  */
 #define COVER_TRIES 50
 #define COVER_WAIT_MS 100
+/*
+ * The choice of other donors needs long lists, on one connection. After so many attempts in a row
+ * that have failed before they had their snapshots, the sponsor is the only donor.
+ */
+#define MAX_UNFINISHED 2
 /* How long the sponsor's session may wait for a lock on a table. */
 #define LOCK_WAIT_MS 60000
 
@@ -405,6 +410,7 @@ snapshot_is_early(RpJoin *join, int tries, int64 until_us)
 static void
 snapshots_take(RpJoin *join)
 {
+	static int nunfinished = 0; /* calls in a row that an error has ended */
 	int64 until_us = rp_monotonic_us() + RP_LAGGING_TIMEOUT_US;
 
 	if (rp_node_is_relay(join->node))
@@ -412,7 +418,8 @@ snapshots_take(RpJoin *join)
 		rp_join_snapshot_take(join, LOCK_WAIT_MS);
 		return;
 	}
-	rp_join_donors_begin(join);
+	if (nunfinished++ < MAX_UNFINISHED)
+		rp_join_donors_begin(join);
 	rp_join_donors_open(join);
 	RP_CRASH_POINT("join_between_snapshots");
 	rp_join_snapshot_take(join, LOCK_WAIT_MS);
@@ -424,6 +431,7 @@ snapshots_take(RpJoin *join)
 	}
 	rp_join_donors_drop_ahead(join);
 	rp_join_snapshot_keep(join);
+	nunfinished = 0;
 }
 
 /* Copy the sponsor. This changes the status from joining to catchup. */
