@@ -122,7 +122,7 @@ member_ask(const RpComparison *comparison, RpOther *other, const List *tables)
 	P2pWriter names;
 
 	if (other->call.session == NULL ||
-		rp_peer_session_protocol(other->call.session) < P2P_PROTOCOL_AT_ONCE)
+		!rp_peer_session_speaks(other->call.session, P2P_PROTOCOL_AT_ONCE))
 		return NIL;
 	p2p_writer_init(&names, palloc(P2P_COMPARE_MAX_NAMES), P2P_COMPARE_MAX_NAMES);
 	foreach(cell, tables)

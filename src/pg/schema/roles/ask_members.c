@@ -165,7 +165,7 @@ leading_on_find(const List *calls, Asking *asking)
 
 		if (call->session == NULL)
 			continue;
-		if (rp_peer_session_protocol(call->session) >= P2P_PROTOCOL_AT_ONCE)
+		if (rp_peer_session_speaks(call->session, P2P_PROTOCOL_AT_ONCE))
 			current = lappend(current, call);
 		else
 			leading_on = lappend(leading_on, call);
