@@ -61,13 +61,13 @@ rp_poll_open(RpNode *node)
 {
 	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
 	List *poll = NIL;
+	List *calls = NIL;
 
 	rp_crypto_required();
 	rp_identity_read(MyDatabaseId, me);
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
 		RpPolled *polled;
-		char *error = NULL;
 
 		if (slot != RP_SELF && node->members[slot].status != RP_MEMBER_ADMITTED)
 			continue;
@@ -76,11 +76,14 @@ rp_poll_open(RpNode *node)
 		LWLockAcquire(&node->lock, LW_SHARED);
 		polled->origin = node->members[slot].origin;
 		strlcpy(polled->name, node->members[slot].name, NAMEDATALEN);
+		rp_peer_call_set(node, slot, &polled->call);
 		LWLockRelease(&node->lock);
 		if (slot != RP_SELF && !rp_peer_is_blocked(polled->name))
-			polled->session = rp_member_session_open(node, slot, me, "replp2p", &error);
+			calls = lappend(calls, &polled->call);
 		poll = lappend(poll, polled);
 	}
+	rp_peers_open(calls, me, "replp2p");
+	list_free(calls);
 	return poll;
 }
 
@@ -97,7 +100,7 @@ rp_poll_round(RpNode *node, const List *poll, P2pOrder order, const P2pOrigin *o
 		polled->vote_message.order = order;
 		if (ordered != NULL)
 			polled->vote_message.ordered = *ordered;
-		request_send(polled->session, &polled->vote_message);
+		request_send(polled->call.session, &polled->vote_message);
 	}
 	/* all members get the request at once, because an order lapses after a third of a lease */
 	foreach(cell, poll)
@@ -107,7 +110,7 @@ rp_poll_round(RpNode *node, const List *poll, P2pOrder order, const P2pOrigin *o
 		polled->has_answered =
 			polled->slot == RP_SELF
 				? rp_vote_message_answer(node, &polled->origin, &polled->vote_message)
-				: reply_receive(node, polled->session, &polled->vote_message);
+				: reply_receive(node, polled->call.session, &polled->vote_message);
 	}
 }
 
@@ -118,8 +121,8 @@ rp_poll_close(List *poll)
 
 	foreach(cell, poll)
 	{
-		if (((RpPolled *) lfirst(cell))->session != NULL)
-			rp_peer_close(((RpPolled *) lfirst(cell))->session);
+		if (((RpPolled *) lfirst(cell))->call.session != NULL)
+			rp_peer_close(((RpPolled *) lfirst(cell))->call.session);
 	}
 	list_free_deep(poll);
 }

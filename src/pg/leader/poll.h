@@ -17,7 +17,7 @@ typedef struct RpPolled
 	int slot;
 	P2pOrigin origin;
 	char name[NAMEDATALEN];
-	RpPeerSession *session;
+	RpPeerCall call;
 	bool has_answered; /* in the last round */
 	P2pVoteMessage vote_message;
 } RpPolled;
