@@ -148,7 +148,7 @@ large_certify(RpPoolWorker *worker, const RpChangeSet *set)
 	const RpSetTransaction *transaction = &set->transactions[0];
 	RpSlotVersion version = rp_set_version(transaction);
 	BufFile *file = BufFileOpenFileSet(&worker->mailbox->files, RP_WRITTEN_NAME, O_RDONLY, false);
-	RpWritten written;
+	RpLargeWritten written;
 	bool is_right = true;
 
 	do

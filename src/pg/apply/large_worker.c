@@ -51,7 +51,7 @@ static RpStream *streams[RP_MAX_MEMBERS];
 static void
 written_add(RpWrittenKind kind, Oid relid, RpKeyHash key)
 {
-	BufFileWrite(written, &(RpWritten) {kind, relid, key}, sizeof(RpWritten));
+	BufFileWrite(written, &(RpLargeWritten) {kind, relid, key}, sizeof(RpLargeWritten));
 }
 
 /* Exit callback, and the end of each task. */

@@ -21,11 +21,11 @@ typedef enum RpWrittenKind
 } RpWrittenKind;
 
 /* An entry in the list of what a worker has written. */
-typedef struct RpWritten
+typedef struct RpLargeWritten
 {
 	RpWrittenKind kind;
 	Oid relid;
 	RpKeyHash key; /* zero in a table without a key */
-} RpWritten;
+} RpLargeWritten;
 
 #endif /* RP_APPLY_LARGE_WORKER_H */
