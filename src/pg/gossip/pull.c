@@ -555,6 +555,8 @@ fragment_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *tak
 	slot = rp_member_by_origin(pull->node, &fragment.origin);
 	fate = rp_fragment_add(pull, peer, slot, &fragment, &batch);
 	taken->has_fragment |= fate == RP_FRAGMENT_KEPT;
+	if (fate == RP_FRAGMENT_KEPT && rp_pull_is_remote(pull, slot))
+		p2p_relay_advance(&pull->logs[slot].trust, rp_monotonic_us());
 	if (fate == RP_FRAGMENT_MISPLACED)
 		peer_penalise(pull, slot, peer);
 	if (fate == RP_FRAGMENT_COMPLETES)

@@ -24,7 +24,6 @@
 #include "gossip/link_errors.h"
 #include "gossip/pull_fragments.h"
 #include "node/progress/contacts.h"
-#include "support/monotonic.h"
 
 static void
 partial_drop(PartialBatch *partial)
@@ -139,8 +138,6 @@ rp_fragment_add(RpPull *pull, int peer, int slot, const P2pFragment *fragment, P
 		log->skip = true;
 		return RP_FRAGMENT_MISPLACED;
 	}
-	if (rp_pull_is_remote(pull, slot))
-		p2p_relay_advance(&log->trust, rp_monotonic_us());
 	return partial_extend(pull, log, peer, fragment, batch);
 }
 
