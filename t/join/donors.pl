@@ -17,6 +17,9 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
+# The donor that is killed does not return while f copies.
+may_end(qr{^copier: could not copy from node});
+
 my $scale = $ENV{RP_SCALE} // 1;
 my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => "deadlock_timeout = 100ms\n", schema => <<"SQL");
 CREATE TABLE wide (id int PRIMARY KEY, v text NOT NULL, n int NOT NULL DEFAULT 0, filler text) WITH (fillfactor = 10);
