@@ -177,10 +177,11 @@ sub dsn
 # cluster(), and:
 #   schema         SQL that runs on the first node before the others join
 #   options        a hash: node name => options for this node
+#   hubs           a hash: node name => its hubs, as "a,b". That node joins as a spoke, by its first hub.
 sub group
 {
 	my ($class, $names, %opt) = @_;
-	my $self = bless { names => [], nodes => {} }, $class;
+	my $self = bless { names => [], nodes => {}, hubs => { %{ delete $opt{hubs} || {} } } }, $class;
 	my $per_node = delete $opt{options} || {};
 	my $schema = delete $opt{schema};
 
@@ -198,7 +199,7 @@ sub group
 		}
 		else
 		{
-			$self->join($name, $self->{names}[0]);
+			$self->join($name, ($self->{hubs}{$name} // $self->{names}[0]) =~ s/,.*//r);
 		}
 	}
 	# on each node, or one that pauses apply now could lack what the others' changes depend on
@@ -239,7 +240,7 @@ sub join
 sub dsn_of
 {
 	my ($self, $name) = @_;
-	return dsn($self->{nodes}{$name});
+	return dsn($self->{nodes}{$name}) . ($self->{hubs}{$name} ? " hubs=$self->{hubs}{$name}" : '');
 }
 
 sub add_cluster

@@ -92,6 +92,7 @@ pull_plan(Node *node)
 		P2pMemberLog member;
 		bool donor_only = !PLANTED(any_donor) && node->status == STATUS_CATCHUP &&
 						  log->cursor.seq < node->shared.required[origin];
+		uint8_t current = node->gossip.source[origin];
 
 		node->gossip.source[origin] = NONE;
 		if (origin == node->index || !log->open)
@@ -111,6 +112,8 @@ pull_plan(Node *node)
 			peers[n].origin = world.origins[peer];
 			peers[n].reachable = true;
 			peers[n].distrusted = false; /* all members of this world are honest */
+			peers[n].is_indirect = false;
+			peers[n].is_current = peer == current;
 			peers[n].rtt_us = world.rtt[node->index][peer];
 			peers[n].stored =
 				node->shared.states[peer] == NULL ? NULL : node->shared.states[peer]->stored;

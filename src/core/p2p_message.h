@@ -21,6 +21,8 @@
  *				   COPY_REPLY
  *	  REJOIN       a member that has lost its state asks to be evicted and invited again; the reply
  *				   is the kind REJOIN alone
+ *	  TUNNEL       u64 incarnation: a spoke offers this connection to its hub; the reply is the kind
+ *				   TUNNEL alone (src/pg/spokes/tunnel.h)
  *	  EVICTED      the reply to GOSSIP of an evicted node: a signed freeze of this node
  *				   (src/pg/membership/membership.c), up to the end
  *	  ERROR        code and text; then an origin, if only its change log is concerned
@@ -66,7 +68,8 @@ typedef enum P2pMessageKind
 	P2P_MSG_FETCH = 17,
 	P2P_MSG_VOTE = 18,
 	P2P_MSG_PUSH = 19,
-	P2P_MSG_PACKED = 20
+	P2P_MSG_PACKED = 20,
+	P2P_MSG_TUNNEL = 24
 } P2pMessageKind;
 
 /* The stage of its membership that a node reports in its state. ONLY APPEND. */
@@ -449,7 +452,8 @@ typedef enum P2pErrorCode
 	P2P_ERROR_EVICTED = 12,      /* the client was evicted, which is final */
 	P2P_ERROR_NO_DUMP = 13,      /* pg_dump does not work on this node */
 	P2P_ERROR_LOST = 14,         /* this node has lost its state */
-	P2P_ERROR_RESTORED = 15 /* the group has begun again on this node, which awaits the client */
+	P2P_ERROR_RESTORED = 15, /* the group has begun again on this node, which awaits the client */
+	P2P_ERROR_HUBS = 16      /* the client cannot be a spoke of the hubs that it names */
 } P2pErrorCode;
 
 /* The contents of an ERROR message. */

@@ -7,9 +7,10 @@
  *
  *	  1. The origin itself, if it is reachable. It has everything, and it sends the next transaction
  *		 without a detour.
- *	  2. Otherwise the best relay. That is the reachable peer that stores most of what is missing
- *		 here; ties go to the nearest peer, then to the smallest id. The relay is asked even if it
- *		 stores nothing new: it answers when it gets something by another route.
+ *	  2. Otherwise the best relay. These count, in this order: it stores something that is missing
+ *		 here; it has a link to the origin; it is being asked already, since a change costs a new
+ *		 connection; it stores most; it is nearest; its id is smallest. The relay is asked even if
+ *		 it stores nothing new: it answers when it gets something by another route.
  *	  3. Otherwise the best of the peers that are distrusted, again the origin first.
  *	  4. Otherwise no peer.
  *
@@ -69,6 +70,12 @@ is_better(const P2pPlanPeer *a, const P2pPlanPeer *b, const P2pOrigin *origin, u
 		return b->distrusted;
 	if (p2p_origin_equal(&a->origin, origin) || p2p_origin_equal(&b->origin, origin))
 		return p2p_origin_equal(&a->origin, origin);
+	if ((a_seq > my_seq) != (b_seq > my_seq))
+		return a_seq > my_seq;
+	if (a->is_indirect != b->is_indirect)
+		return b->is_indirect;
+	if (a->is_current != b->is_current)
+		return a->is_current;
 	if (a_seq != b_seq)
 		return a_seq > b_seq;
 	if (a->rtt_us != b->rtt_us)

@@ -29,6 +29,7 @@
  *	         nonce, 64 signature
  *	FRAME    'F', sealed: plain (the client's first: 64 signature, then plain)
  *	ERROR    'E', text to the end
+ *	SWITCH   'S': the session ends, and the connection becomes the tunnel that it has agreed on
  */
 #ifndef P2P_SESSION_H
 #define P2P_SESSION_H
@@ -48,7 +49,8 @@ typedef enum P2pSessionByte
 	P2P_BYTE_HELLO = 'H',
 	P2P_BYTE_WELCOME = 'W',
 	P2P_BYTE_FRAME = 'F',
-	P2P_BYTE_ERROR = 'E'
+	P2P_BYTE_ERROR = 'E',
+	P2P_BYTE_SWITCH = 'S'
 } P2pSessionByte;
 
 /* How far the handshake of a session has progressed. */

@@ -41,6 +41,9 @@
  * - A node declares a member dead only if it has failed to reach it itself. An accusation by
  *   another member makes the node probe at once. So a false accusation cannot get a member declared
  *   dead.
+ * - A member to which this node is to have no link (is_indirect) is dead if no new state of it has
+ *   arrived for dead_after_us, or for half of that if another member accuses it. A live member
+ *   announces a state twice in that half, so a false accusation is harmless here, too.
  * - Bad health does not make exchanges rarer, because they also carry what members have applied.
  *
  * Values: 500 ms for an answer, 3 helpers, 3 partners, a worst health of 8, and a longest suspicion
@@ -159,6 +162,36 @@ p2p_swim_admit(P2pSwim *swim, int member, int64_t now_us)
 }
 
 void
+p2p_swim_set_indirect(P2pSwim *swim, int member, bool is_indirect, int64_t now_us)
+{
+	P2pSwimMember *m = &swim->members[member];
+
+	if (m->state == P2P_SWIM_ABSENT || m->is_indirect == is_indirect)
+		return;
+	m->is_indirect = is_indirect;
+	m->wanted = !is_indirect;
+	m->stage = P2P_SWIM_RESTS;
+	m->heard_us = own_time(swim, now_us);
+	m->suspicion = (P2pSwimSuspicion) {.counter = m->suspicion.counter};
+	if (m->state == P2P_SWIM_SUSPECT)
+		m->state = P2P_SWIM_ALIVE;
+}
+
+/* Return whether this node exchanges messages with a member. */
+static bool
+is_partner(const P2pSwimMember *m)
+{
+	return m->state != P2P_SWIM_ABSENT && !m->is_indirect;
+}
+
+/* Return whether a member can probe another one for this node, or confirm a suspicion. */
+static bool
+can_help(const P2pSwimMember *m)
+{
+	return m->state == P2P_SWIM_ALIVE && !m->is_indirect;
+}
+
+void
 p2p_swim_remove(P2pSwim *swim, int member)
 {
 	if (member != swim->self)
@@ -234,7 +267,7 @@ want_some(P2pSwim *swim, int except, uint8_t chosen[P2P_SWIM_HELPERS])
 	{
 		uint32_t place;
 
-		if (i == except || swim->members[i].state != P2P_SWIM_ALIVE)
+		if (i == except || !can_help(&swim->members[i]))
 			continue;
 		n++;
 		place = n <= P2P_SWIM_HELPERS ? n - 1 : random_below(&swim->random, n);
@@ -340,7 +373,7 @@ p2p_swim_suspicion_get(const P2pSwim *swim, int member, P2pSwimSuspicion *suspic
 	const P2pSwimMember *m = &swim->members[member];
 
 	*suspicion = m->suspicion;
-	return m->state != P2P_SWIM_ABSENT && (m->suspicion.naccusers > 0 || m->suspicion.asks);
+	return is_partner(m) && (m->suspicion.naccusers > 0 || m->suspicion.asks);
 }
 
 /*
@@ -435,7 +468,7 @@ suspicion_timeout_us(const P2pSwim *swim, const P2pSwimMember *suspect, int64_t 
 	/* this node is always among the accusers of a suspect */
 	assert(suspect->state == P2P_SWIM_SUSPECT && confirmed >= 0);
 	for (int i = 0; i < swim->n && wanted < P2P_SWIM_CONFIRMATIONS; i++)
-		wanted += swim->members[i].state == P2P_SWIM_ALIVE;
+		wanted += can_help(&swim->members[i]);
 	if (confirmed > wanted)
 		confirmed = wanted;
 	if (t - swim->answered_us > ALONE_US)
@@ -456,6 +489,12 @@ follow(P2pSwim *swim, int member, int64_t t, int64_t now_us)
 {
 	P2pSwimMember *m = &swim->members[member];
 
+	if (m->is_indirect && m->state == P2P_SWIM_ALIVE &&
+		t - m->heard_us >= swim->dead_after_us / (m->suspicion.naccusers > 0 ? 2 : 1))
+	{
+		m->state = P2P_SWIM_DEAD;
+		m->since_us = now_us;
+	}
 	if (m->stage == P2P_SWIM_ASKED && t >= m->until_us)
 		seek_help(swim, member, t);
 	else if (m->stage == P2P_SWIM_HELPED && t >= m->until_us)
@@ -478,7 +517,7 @@ next_probe_us(const P2pSwim *swim)
 	int others = 0;
 
 	for (int i = 0; i < swim->n && others < P2P_SWIM_PARTNERS; i++)
-		others += swim->members[i].state != P2P_SWIM_ABSENT;
+		others += is_partner(&swim->members[i]);
 	return swim->probed_us + swim->interval_us / (others == 0 ? 1 : others);
 }
 
@@ -493,12 +532,12 @@ probe_if_due(P2pSwim *swim, int64_t t)
 		return;
 	swim->probed_us = t;
 	for (int i = 0; i < swim->n && alone; i++)
-		alone = swim->members[i].state == P2P_SWIM_ABSENT;
+		alone = !is_partner(&swim->members[i]);
 	if (alone)
 		return;
 	do
 		member = p2p_swim_order_next(&swim->order, (uint32_t) swim->n, &swim->random);
-	while (swim->members[member].state == P2P_SWIM_ABSENT);
+	while (!is_partner(&swim->members[member]));
 	swim->members[member].wanted = true;
 }
 
@@ -526,6 +565,8 @@ p2p_swim_next(P2pSwim *swim, int64_t now_us)
 	{
 		P2pSwimMember *m = &swim->members[member];
 
+		if (m->is_indirect)
+			continue;
 		if (m->wanted && t >= m->sent_us + P2P_SWIM_PAUSE_US)
 		{
 			m->wanted = false;

@@ -93,6 +93,7 @@ typedef struct P2pSwimMember
 		suspicion; /* counter of its newest state, and the suspicions raised since then */
 
 	/* The remaining fields are private. Their times leave out stalls of this node (own_time()). */
+	bool is_indirect; /* see p2p_swim_set_indirect() */
 	P2pSwimStage stage;
 	bool wanted;         /* p2p_swim_next() is to return this member */
 	int64_t sent_us;     /* when the last exchange with the member began */
@@ -157,6 +158,12 @@ void p2p_swim_init(P2pSwim *swim, int self, uint64_t seed);
 
 /* Add a member to the failure detector. The member counts as dead until this node hears from it. */
 void p2p_swim_admit(P2pSwim *swim, int member, int64_t now_us);
+
+/*
+ * Say whether this node is to have no link to a member, because one of them is a spoke. Such a
+ * member is never probed, and is alive as long as its states arrive.
+ */
+void p2p_swim_set_indirect(P2pSwim *swim, int member, bool is_indirect, int64_t now_us);
 
 /* Remove a member from the failure detector. */
 void p2p_swim_remove(P2pSwim *swim, int member);

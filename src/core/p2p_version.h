@@ -47,6 +47,8 @@
 #define P2P_PROTOCOL_AT_ONCE 2
 /* From this version on, the copy of a join continues in a new session (p2p_copy.h). */
 #define P2P_PROTOCOL_RESUMING 2
+/* From this version on, a member can be a spoke (p2p_hubs.h). */
+#define P2P_PROTOCOL_SPOKES 2
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

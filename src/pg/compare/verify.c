@@ -94,6 +94,7 @@ List *
 rp_members_to_verify(RpNode *node, int only)
 {
 	List *members = NIL;
+	int nindirect = 0;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
@@ -104,11 +105,23 @@ rp_members_to_verify(RpNode *node, int only)
 		if (member->status != RP_MEMBER_ADMITTED || member->role == RP_ROLE_RELAY ||
 			(only >= 0 && slot != only))
 			continue;
+		if (member->linkage == RP_LINKAGE_NONE)
+		{
+			nindirect++;
+			continue;
+		}
 		other = palloc_object(RpOther);
 		rp_other_set(node, slot, other);
 		members = lappend(members, other);
 	}
 	LWLockRelease(&node->lock);
+	if (nindirect > 0)
+		ereport(members == NIL ? ERROR : NOTICE, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg_plural("cannot compare with %d member to which this node has no link",
+							  "cannot compare with %d members to which this node has no link",
+							  nindirect, nindirect),
+				errdetail("A spoke has links only to its hubs."),
+				errhint("A hub can compare with all its spokes."));
 	return members;
 }
 

@@ -17,7 +17,7 @@
  * Which peer may send what. The backend checks this for every message, because membership changes:
  *
  *	  member		GOSSIP, PULL, PUSH, JOIN_CHECK, JOIN (again), COPY (only while it joins:
- *					transfer/serve.c), COMPARE, FETCH, VOTE
+ *					transfer/serve.c), COMPARE, FETCH, VOTE, TUNNEL
  *	  left			GOSSIP, to learn when all members have its changes; JOIN_CHECK, JOIN
  *	  stranger		JOIN_CHECK, JOIN
  *	  evicted		nothing: it is told that it is evicted
@@ -84,6 +84,7 @@
 #include "node/workers/worker.h"
 #include "placement/serve.h"
 #include "schema/roles/ask_members.h"
+#include "spokes/hub_end.h"
 #include "support/monotonic.h"
 #include "support/random.h"
 #include "support/settings.h"
@@ -126,6 +127,7 @@ typedef struct Peer
 
 static RpIdentity identity;     /* as read at HELLO */
 static bool has_pushed = false; /* this session; its first PUSH has no batches */
+static RpTunnelOffer tunnel;    /* that this session has agreed on */
 
 PG_FUNCTION_INFO_V1(rp_exchange);
 
@@ -137,12 +139,14 @@ static bytea *handle(const uint8 *bytes, size_t length);
 static bytea *take_hello(RpNode *node, const uint8 *bytes, size_t length);
 static void refuse_versions(RpNode *node, const P2pVersions *here);
 static bytea *take_frame(RpNode *node, const uint8 *bytes, size_t length);
+static bytea *take_switch(RpNode *node);
 static P2pStatus answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply);
 static bool may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply);
 static void eviction_tell(const Peer *peer, uint8 kind, StringInfo reply);
 static P2pStatus answer_gossip(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply);
 static P2pStatus answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply);
 static P2pStatus answer_push(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply);
+static P2pStatus answer_tunnel(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply);
 static P2pStatus answer_copy(RpNode *node, P2pReader *r, StringInfo reply);
 static P2pStatus answer_compare(RpNode *node, P2pReader *r, StringInfo reply);
 static P2pStatus answer_fetch(RpNode *node, P2pReader *r, StringInfo reply);
@@ -296,6 +300,8 @@ handle(const uint8 *bytes, size_t length)
 			return take_hello(node, bytes, length);
 		case P2P_BYTE_FRAME:
 			return take_frame(node, bytes, length);
+		case P2P_BYTE_SWITCH:
+			return take_switch(node);
 		default:
 			return refuse_message(node, "its kind is unknown");
 	}
@@ -380,6 +386,18 @@ take_frame(RpNode *node, const uint8 *bytes, size_t length)
 	return rp_exchange_seal(node, reply.data, reply.len);
 }
 
+/* End the session, and serve the tunnel that it has agreed on. Returns only to refuse that. */
+static bytea *
+take_switch(RpNode *node)
+{
+	RpTunnelOffer agreed = tunnel;
+
+	if (agreed.slot == RP_SELF || !rp_call_holds_snapshot)
+		return refuse_message(node, "no tunnel is agreed on");
+	end_session();
+	rp_tunnel_serve(node, &agreed);
+}
+
 /* Append the answer to an unsealed message. Returns P2P_OK unless the message is malformed. */
 static P2pStatus
 answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
@@ -408,6 +426,8 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 			return answer_pull(node, &peer, &r, reply);
 		case P2P_MSG_PUSH:
 			return answer_push(node, &peer, &r, reply);
+		case P2P_MSG_TUNNEL:
+			return answer_tunnel(node, &peer, &r, reply);
 		case P2P_MSG_COPY:
 			Assert(peer.kind == PEER_MEMBER);
 			return answer_copy(node, &r, reply);
@@ -566,6 +586,19 @@ answer_push(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply)
 	if (status == P2P_OK)
 		rp_serve_push(node, peer->slot, &push, reply);
 	return status;
+}
+
+static P2pStatus
+answer_tunnel(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply)
+{
+	RpTunnelOffer offer = {peer->slot, p2p_get_u64(r)};
+
+	Assert(peer->kind == PEER_MEMBER);
+	if (r->bad)
+		return P2P_CORRUPT;
+	if (rp_tunnel_answer(node, &offer, reply))
+		tunnel = offer;
+	return P2P_OK;
 }
 
 static P2pStatus
@@ -734,6 +767,7 @@ end_session(void)
 	p2p_session_end(&rp_peer_session);
 	p2p_wipe(&identity, sizeof(identity));
 	has_pushed = false;
+	tunnel.slot = RP_SELF;
 	rp_serve_end();
 }
 

@@ -11,6 +11,7 @@
 #include "gossip/peers.h"
 #include "link/link.h"
 #include "link/link_set.h"
+#include "spokes/spoke_end.h"
 
 #include "p2p_pace.h"
 
@@ -31,6 +32,9 @@ typedef struct RpPeer
 	char dsn[P2P_DSN_SIZE];
 	RpLink *control;
 	RpLink *poll;
+	bool is_hub;         /* of this node, which is a spoke */
+	RpTunnel *tunnel;    /* to a hub; else NULL */
+	pid_t tunnel_pid;    /* of a spoke: RpContact.tunnel_pid, as last seen */
 	bool heard;          /* the control link has had a valid answer */
 	int64 gossip_due_us; /* monotonic; PG_INT64_MAX = no exchange is due */
 	int64 awaited_us;    /* when it was last asked to hurry with acknowledgements */

@@ -11,9 +11,10 @@
  *	  control:  open -> GOSSIP -> reply: heard -> ... -> fails: not heard
  *	  poll:     (heard) open -> (the plan wants something) PULL -> reply, reply ... -> PULL ...
  *
- * There are links to every admitted member except this node itself and the members that
- * replp2p.unreachable_peers blocks. They are closed when that changes. replies.c handles what
- * the peers answer. The control link also carries PUSH (push.c).
+ * There are links to every admitted member whose linkage allows them (link/linkage.h), unless
+ * replp2p.unreachable_peers blocks it. They are closed when that changes. A spoke also keeps a
+ * tunnel to each hub, for the links of that hub. replies.c handles what the peers answer. The
+ * control link also carries PUSH (push.c).
  */
 #include "postgres.h"
 
@@ -74,7 +75,7 @@
 static bool link_is_wanted(RpNode *node, int slot, RpPeer *wanted);
 static void open_peer(RpPeers *peers, int slot, const RpPeer *wanted);
 static void close_peer(RpPeers *peers, int slot);
-static RpLink *make_link(RpPeers *peers, const RpPeer *peer);
+static void tunnel_continue(RpPeers *peers, int slot);
 static bool poll_is_wanted(const RpPeer *peer);
 static long next_timeout(RpPeers *peers, long timeout_ms);
 static void control_link_continue(RpPeers *peers, int slot, bool ready);
@@ -120,8 +121,8 @@ rp_peers_refresh(RpPeers *peers)
 		RpPeer wanted;
 		bool want = link_is_wanted(peers->node, slot, &wanted);
 
-		if (peer->linked &&
-			(!want || strcmp(peer->dsn, wanted.dsn) != 0 || strcmp(peer->name, wanted.name) != 0))
+		if (peer->linked && (!want || strcmp(peer->dsn, wanted.dsn) != 0 ||
+							 strcmp(peer->name, wanted.name) != 0 || peer->is_hub != wanted.is_hub))
 			close_peer(peers, slot);
 		if (want && !peer->linked)
 			open_peer(peers, slot, &wanted);
@@ -136,18 +137,20 @@ static bool
 link_is_wanted(RpNode *node, int slot, RpPeer *wanted)
 {
 	const RpMember *member = &node->members[slot];
-	bool admitted;
+	bool is_linked;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	admitted = slot < node->nmembers && member->status == RP_MEMBER_ADMITTED;
-	if (admitted)
+	is_linked = slot < node->nmembers && member->status == RP_MEMBER_ADMITTED &&
+				member->linkage != RP_LINKAGE_NONE;
+	if (is_linked)
 	{
+		wanted->is_hub = node->members[RP_SELF].is_spoke;
 		wanted->origin = member->origin;
 		strlcpy(wanted->name, member->name, sizeof(wanted->name));
 		strlcpy(wanted->dsn, member->dsn, sizeof(wanted->dsn));
 	}
 	LWLockRelease(&node->lock);
-	return admitted && !rp_peer_is_blocked(wanted->name);
+	return is_linked && !rp_peer_is_blocked(wanted->name);
 }
 
 /* Create both links to a member. They connect when stepped. */
@@ -155,6 +158,11 @@ static void
 open_peer(RpPeers *peers, int slot, const RpPeer *wanted)
 {
 	RpPeer *peer = &peers->peers[slot];
+	RpLinkTarget target = {.me = peers->me,
+						   .group = peers->me->group,
+						   .peer = wanted->origin.id,
+						   .dsn = wanted->dsn,
+						   .application_name = peers->application_name};
 	MemoryContext old = MemoryContextSwitchTo(peers->context);
 
 	memset(peer, 0, sizeof(*peer));
@@ -162,23 +170,13 @@ open_peer(RpPeers *peers, int slot, const RpPeer *wanted)
 	peer->origin = wanted->origin;
 	strlcpy(peer->name, wanted->name, sizeof(peer->name));
 	strlcpy(peer->dsn, wanted->dsn, sizeof(peer->dsn));
-	peer->control = make_link(peers, peer);
-	peer->poll = make_link(peers, peer);
+	peer->control = rp_link_make(&target);
+	peer->poll = rp_link_make(&target);
+	peer->is_hub = wanted->is_hub;
+	if (peer->is_hub)
+		peer->tunnel = rp_tunnel_make(peers->node, &target, peer->name);
 	peer->theirs = palloc0(sizeof(P2pGossip));
 	MemoryContextSwitchTo(old);
-}
-
-/* Create one link to a member. */
-static RpLink *
-make_link(RpPeers *peers, const RpPeer *peer)
-{
-	RpLinkTarget target = {.me = peers->me,
-						   .group = peers->me->group,
-						   .peer = peer->origin.id,
-						   .dsn = peer->dsn,
-						   .application_name = peers->application_name};
-
-	return rp_link_make(&target);
 }
 
 /* Close both links to a member. */
@@ -189,6 +187,8 @@ close_peer(RpPeers *peers, int slot)
 
 	rp_link_free(peer->control);
 	rp_link_free(peer->poll);
+	if (peer->tunnel != NULL)
+		rp_tunnel_free(peer->tunnel);
 	pfree(peer->theirs);
 	memset(peer, 0, sizeof(*peer));
 	rp_link_status_down(peers->node, slot, false);
@@ -227,6 +227,12 @@ rp_peers_wait(RpPeers *peers, long timeout_ms)
 			continue;
 		peer->control_number = rp_linkset_add(peers->set, peer->control);
 		peer->poll_number = rp_linkset_add(peers->set, peer->poll);
+		if (peer->tunnel != NULL)
+		{
+			int64 due_us = rp_tunnel_watch(peer->tunnel, peers->set, peer->heard);
+
+			peers->due_us = Min(peers->due_us, due_us);
+		}
 	}
 	if (question != NULL)
 		question_number = rp_linkset_add(peers->set, question);
@@ -242,12 +248,31 @@ rp_peers_wait(RpPeers *peers, long timeout_ms)
 
 		if (!peer->linked)
 			continue;
+		tunnel_continue(peers, slot);
 		control_link_continue(peers, slot, rp_linkset_ready(peers->set, peer->control_number));
 		if (poll_is_wanted(peer))
 			poll_link_continue(peers, slot, rp_linkset_ready(peers->set, peer->poll_number));
 		rp_push_receive(peers, slot);
 	}
 	return peers->more;
+}
+
+/* On a spoke, continue with a tunnel. On a hub, connect at once through a new one. */
+static void
+tunnel_continue(RpPeers *peers, int slot)
+{
+	RpPeer *peer = &peers->peers[slot];
+	pid_t pid = ((volatile RpContact *) &peers->node->contacts->members[slot])->tunnel_pid;
+	const char *error = peer->tunnel != NULL ? rp_tunnel_continue(peer->tunnel, peers->set) : NULL;
+
+	if (error != NULL)
+		rp_peer_error_record(peers->node, slot, error);
+	if (pid != 0 && pid != peer->tunnel_pid)
+	{
+		rp_link_retry_now(peer->control);
+		rp_link_retry_now(peer->poll);
+	}
+	peer->tunnel_pid = pid;
 }
 
 /* Return whether the poll link needs a step. It connects once the peer has been heard. */

@@ -6,7 +6,8 @@
  * the end of its contiguous part. For each origin it chooses the first of these that can be asked:
  *
  * - the member between the origin and this node (core/p2p_topology.h; groups of up to four nodes at
- *   one location have none), as long as it keeps up with what the origin itself reports,
+ *   one location have none, and neither have spokes), as long as it keeps up with what the origin
+ *   itself reports,
  * - the origin,
  * - the best relay (core/p2p_plan.h).
  *
@@ -59,6 +60,7 @@
 #include "gossip/pull_fragments.h"
 #include "gossip/pull_refill.h"
 #include "gossip/pull_store.h"
+#include "link/linkage.h"
 #include "log/log_pack.h"
 #include "node/progress/acks.h"
 #include "node/progress/contacts.h"
@@ -141,6 +143,7 @@ rp_pull_refresh(RpPull *pull)
 		return;
 	LWLockAcquire(&pull->node->lock, LW_SHARED);
 	pull->nslots = pull->node->nmembers;
+	pull->logs[RP_SELF].is_spoke = pull->node->members[RP_SELF].is_spoke;
 	pull->is_hub = pull->node->members[RP_SELF].role == RP_ROLE_RELAY;
 	LWLockRelease(&pull->node->lock);
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
@@ -182,6 +185,13 @@ member_copy(RpPull *pull, int slot)
 					(member->status == RP_MEMBER_EVICTED && pull->node->cuts_known);
 		log->left_seq = member->left_seq;
 		log->is_hub = member->role == RP_ROLE_RELAY;
+		log->is_spoke = member->is_spoke;
+		log->linked = (RpSlotSet) {0};
+		for (int other = 0; other < pull->nslots; other++)
+		{
+			if (other == slot || rp_members_are_linked(pull->node, slot, other))
+				rp_slots_add(&log->linked, other);
+		}
 		LWLockAcquire(&pull->node->progress->lock, LW_SHARED);
 		log->required_seq = progress->required_seq;
 		log->covered_seq = Max(progress->required_seq, progress->applied_seq);
@@ -253,17 +263,16 @@ rp_pull_plan(RpPull *pull, const bool *reachable)
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{
 		PulledLog *log = &pull->logs[slot];
+		bool is_wanted = log->writer != NULL && !rp_pull_is_complete(log);
+		int source = is_wanted ? choose_relay(pull, slot, reachable) : -1;
 
-		log->source = -1;
-		log->over_relay = false;
-		if (log->writer == NULL || rp_pull_is_complete(log))
-			continue;
-		log->source = choose_relay(pull, slot, reachable);
-		log->over_relay = log->source >= 0;
-		if (log->over_relay)
-			continue;
-		p2p_relay_forget(&log->trust);
-		log->source = choose_source(pull, slot, reachable, rtt_us);
+		log->over_relay = source >= 0;
+		if (is_wanted && !log->over_relay)
+		{
+			p2p_relay_forget(&log->trust);
+			source = choose_source(pull, slot, reachable, rtt_us);
+		}
+		log->source = source;
 	}
 
 	LWLockAcquire(&pull->node->contacts->lock, LW_EXCLUSIVE);
@@ -294,14 +303,15 @@ choose_relay(RpPull *pull, int slot, const bool *reachable)
 	uint32 origin = 0;
 	uint32 relay;
 
-	if (!reachable[slot] || rp_node_status(pull->node) != RP_NODE_ACTIVE)
+	if (!reachable[slot] || log->is_spoke || pull->logs[RP_SELF].is_spoke ||
+		rp_node_status(pull->node) != RP_NODE_ACTIVE)
 		return -1;
 	places[0] = (P2pTopologyNode) {pull->me->self, true, pull->is_hub, rp_location};
 	for (int peer = RP_SELF + 1; peer < pull->nslots; peer++)
 	{
 		const PulledLog *other = &pull->logs[peer];
 
-		if (other->writer == NULL || other->left)
+		if (other->writer == NULL || other->left || other->is_spoke)
 			continue;
 		if (peer == slot)
 			origin = n;
@@ -360,6 +370,8 @@ choose_source(RpPull *pull, int slot, const bool *reachable, const int64 *rtt_us
 			pull_schedule_plan(pull, log->deliveries[peer].distrust_until_us);
 		if (peer != slot)
 			peers[n].distrusted |= !rp_delivery_is_possible(log, other);
+		peers[n].is_indirect = !rp_slots_has(&log->linked, peer);
+		peers[n].is_current = peer == log->source;
 		peers[n].rtt_us = rtt_us[peer];
 		peers[n].stored = other->heard ? &other->stored : NULL;
 		slots[n++] = peer;

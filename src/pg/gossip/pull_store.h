@@ -38,6 +38,8 @@ typedef struct PulledLog
 	P2pOrigin origin;
 	char name[NAMEDATALEN];
 	uint8 public_key[P2P_PUBLIC_KEY_SIZE];
+	bool is_spoke;
+	RpSlotSet linked; /* the members that are to have a link to it */
 	bool left;
 	uint64 left_seq;
 	uint64 required_seq; /* the copy of this node's join includes everything up to this seq */
@@ -73,7 +75,7 @@ typedef struct PulledLog
 	P2pVector stored;
 	P2pVector oldest; /* the first seq in each of the member's change logs */
 	char location[P2P_LOCATION_SIZE];
-	bool is_hub; /* the member has the role "relay" */
+	bool is_hub; /* for replp2p.topology: the member has the role "relay" */
 } PulledLog;
 
 /* The gossip worker's state for fetching other origins' batches. `logs` is indexed by slot. */

@@ -111,7 +111,8 @@ rp_check_members(RpHealthRun *run)
 		TimestampTz seen = rp_view_last_seen(view, slot);
 		const char *error;
 
-		if (!rp_is_peer(view, slot))
+		/* the members that have links to it report it */
+		if (!rp_is_peer(view, slot) || m->linkage == RP_LINKAGE_NONE)
 			continue;
 		error = rp_view_link_error(&view->members[slot].contact);
 		find_fault(run, &view->members[slot]);

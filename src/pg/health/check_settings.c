@@ -48,8 +48,11 @@ connections_needed(void)
 		LWLockAcquire(&node->lock, LW_SHARED);
 		for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 		{
-			if (node->members[slot].status == RP_MEMBER_ADMITTED)
-				needed += rp_election_runs(node) ? LINKS_WITH_LEADER : LINKS;
+			const RpMember *member = &node->members[slot];
+
+			if (member->status == RP_MEMBER_ADMITTED && member->linkage != RP_LINKAGE_NONE)
+				needed += (rp_election_runs(node) ? LINKS_WITH_LEADER : LINKS) +
+						  (member->linkage == RP_LINKAGE_TUNNEL);
 		}
 		LWLockRelease(&node->lock);
 	}

@@ -76,6 +76,7 @@ members_ask(Round *round)
 		RpPublisher *member;
 
 		if (!rp_is_peer(round->view, slot) ||
+			round->view->members[slot].m.linkage != RP_LINKAGE_DIRECT ||
 			rp_view_member_state(round->view, slot) != RP_STATE_ACTIVE)
 			continue;
 		member = rp_publisher_make(round->view->members[slot].m.dsn, TIMEOUT_S);

@@ -16,14 +16,18 @@
  *	3. Names of files (certificates, keys, .pgpass) come only from libpq's defaults and the
  *	   environment of this server.
  *	4. A connection on which the role is a superuser is closed before anything is sent.
+ *
+ * The dsn of a spoke also has the keyword "hubs". Only the spoke itself connects by the rest of it
+ * (linkage.h).
  */
 #include "postgres.h"
 
 #include "mb/pg_wchar.h"
 
-#include "p2p_message.h"
+#include "p2p_hubs.h"
 
 #include "link/dsn_text.h"
+#include "support/quorum.h"
 
 /* All keywords that a dsn may have. None of them names a file or changes the session. */
 static const char *const allowed[] = {"host",    "hostaddr",
@@ -47,8 +51,8 @@ static const struct
 	 "All members can see this connection string. Use a .pgpass file of the server's operating "
 	 "system user, or certificates."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "contains a keyword that is not allowed",
-	 "Use host, hostaddr, port, dbname, user, connect_timeout, sslmode and "
-	 "ssl_min_protocol_version. Names of files come from the environment of each server, such as "
+	 "Use host, hostaddr, port, dbname, user, connect_timeout, sslmode, "
+	 "ssl_min_protocol_version and hubs. Names of files come from the environment of each server, such as "
 	 "PGSSLROOTCERT."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "does not name a host on the network",
 	 "Set host or hostaddr. Nodes connect over TCP, not through Unix sockets, even on one "
@@ -172,16 +176,32 @@ options_check(const PQconninfoOption *options, char detail[RP_DSN_DETAIL_SIZE])
 	return place_check(options, detail);
 }
 
+static bool
+hubs_are_fit(const char *hubs)
+{
+	char name[NAMEDATALEN];
+	int n = 0;
+
+	while (rp_list_next(&hubs, name))
+	{
+		if (name[0] == '\0')
+			return false;
+		n++;
+	}
+	return n >= 1 && n <= RP_MAX_HUBS;
+}
+
 /* Check the text of a dsn, and parse it. */
 RpDsnFault
 rp_dsn_parse(const char *dsn, PQconninfoOption **options, char detail[RP_DSN_DETAIL_SIZE])
 {
 	char *error = NULL;
+	P2pSplitDsn split;
 	RpDsnFault fault;
 
 	*options = NULL;
 	detail[0] = '\0';
-	if (strlen(dsn) >= P2P_DSN_SIZE)
+	if (!p2p_dsn_split(dsn, &split))
 		return RP_DSN_TOO_LONG;
 	for (const char *c = dsn; *c != '\0'; c++)
 		if ((unsigned char) *c < ' ' || *c == 0x7f)
@@ -199,7 +219,14 @@ rp_dsn_parse(const char *dsn, PQconninfoOption **options, char detail[RP_DSN_DET
 		strlcpy(detail, "It is empty.", RP_DSN_DETAIL_SIZE);
 		return RP_DSN_MALFORMED;
 	}
-	*options = PQconninfoParse(dsn, &error);
+	if (split.is_spoke && !hubs_are_fit(split.hubs))
+	{
+		snprintf(detail, RP_DSN_DETAIL_SIZE,
+				 "The value of \"hubs\" must have 1 to %d names, with commas between them.",
+				 RP_MAX_HUBS);
+		return RP_DSN_MALFORMED;
+	}
+	*options = PQconninfoParse(split.conninfo, &error);
 	if (*options == NULL)
 	{
 		/* libpq's message may quote a part of a password, so it is not shown */

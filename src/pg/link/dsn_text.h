@@ -11,6 +11,8 @@
 
 /* The most hosts that one dsn may name. */
 #define RP_MAX_HOSTS 8
+/* The most hubs that the dsn of a spoke may name. */
+#define RP_MAX_HUBS 4
 
 #define RP_DSN_DETAIL_SIZE 512
 

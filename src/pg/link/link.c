@@ -32,6 +32,7 @@
 
 #include "link/dsn_text.h"
 #include "link/link.h"
+#include "link/linkage.h"
 #include "node/identity.h"
 #include "node/status/protocol.h"
 #include "support/monotonic.h"
@@ -55,6 +56,7 @@ static void close_callback(void *arg);
 static void link_close(RpLink *link);
 static RpLinkEvent link_fail(RpLink *link, const char *prefix, const char *text);
 static RpLinkEvent link_step_idle(RpLink *link);
+static RpLinkEvent link_open_channel(RpLink *link);
 static RpLinkEvent link_step_resolving(RpLink *link);
 static bool link_start_connection(RpLink *link);
 static RpLinkEvent link_step_connecting(RpLink *link, bool socket_ready);
@@ -71,6 +73,8 @@ static bool link_transfer(RpLink *link);
 static bool link_collect_results(RpLink *link, bool *complete);
 static RpLinkEvent link_take_result(RpLink *link);
 static RpLinkEvent link_take_row(RpLink *link);
+static RpLinkEvent link_take_packet(RpLink *link);
+static RpLinkEvent link_take_message(RpLink *link, const void *bytes, size_t length);
 static RpLinkEvent link_take_welcome(RpLink *link, const void *bytes, size_t length);
 static RpLinkEvent link_take_frame(RpLink *link, const void *bytes, size_t length);
 
@@ -131,6 +135,9 @@ link_close(RpLink *link)
 	link->result = NULL;
 	PQfinish(link->conn);
 	link->conn = NULL;
+	if (link->channel != NULL)
+		rp_channel_close(link->channel);
+	link->channel = NULL;
 	if (link->has_fd)
 		ReleaseExternalFD();
 	link->has_fd = false;
@@ -163,7 +170,16 @@ rp_link_peer_speaks(const RpLink *link)
 pgsocket
 rp_link_socket(const RpLink *link)
 {
+	if (link->channel != NULL)
+		return link->channel->socket;
 	return link->conn != NULL ? PQsocket(link->conn) : PGINVALID_SOCKET;
+}
+
+PGconn *
+rp_link_connection(RpLink *link)
+{
+	Assert(link->state == RP_LINK_READY && link->conn != NULL);
+	return link->conn;
 }
 
 /* Return what to wait for on the socket. */
@@ -226,7 +242,9 @@ link_is_flooded(RpLink *link)
 {
 	int waiting = 0;
 
-	if (link->unproven > 0 && link->conn != NULL)
+	if (link->channel != NULL)
+		link->unproven = rp_queue_length(&link->channel->replies);
+	else if (link->unproven > 0 && link->conn != NULL)
 		(void) ioctl(PQsocket(link->conn), FIONREAD, &waiting);
 	link->unproven += Max(waiting, 1);
 	return link->unproven >
@@ -284,6 +302,12 @@ rp_link_restart(RpLink *link)
 }
 
 void
+rp_link_retry_now(RpLink *link)
+{
+	link->retry = (RpBackoff) {0};
+}
+
+void
 rp_link_backoff_shorten(RpLink *link)
 {
 	link->retry.delay_ms = 0;
@@ -310,7 +334,9 @@ link_fail(RpLink *link, const char *prefix, const char *text)
 	snprintf(link->error, sizeof(link->error), "%s%s%s", prefix != NULL ? prefix : "",
 			 prefix != NULL ? ": " : "", clean);
 	link->is_full = strstr(text, TOO_MANY_TEXT) != NULL;
-	link->was_cut = link->conn != NULL && PQstatus(link->conn) == CONNECTION_BAD;
+	link->was_cut = link->channel != NULL
+						? link->channel->is_closed
+						: link->conn != NULL && PQstatus(link->conn) == CONNECTION_BAD;
 	link_close(link);
 	link->incompatible = false;
 	link->restarts = false;
@@ -328,11 +354,31 @@ link_step_idle(RpLink *link)
 	if (rp_monotonic_us() < link->retry.due_us)
 		return RP_LINK_NOTHING;
 	link->timeout_us = (int64) rp_connect_timeout_s * 1000000;
+	if (link->target.me != NULL && rp_dsn_is_spoke(link->target.dsn))
+		return link_open_channel(link);
 	link->resolve = rp_resolve_start(link->target.dsn, &error);
 	if (link->resolve == NULL)
 		return link_fail(link, NULL, error);
 	link->state = RP_LINK_RESOLVING;
 	return link_step_resolving(link);
+}
+
+/* Connect to a spoke. */
+static RpLinkEvent
+link_open_channel(RpLink *link)
+{
+	MemoryContext old = MemoryContextSwitchTo(link->context);
+	const char *error = "too many files are open";
+
+	link->has_fd = AcquireExternalFD();
+	if (link->has_fd)
+		link->channel = rp_channel_open(&link->target.peer, &error);
+	MemoryContextSwitchTo(old);
+	if (link->channel == NULL)
+		return link_fail(link, NULL, error);
+	link->is_full = false;
+	link->sockets++;
+	return link_send_hello(link);
 }
 
 /* Connect once the host names are looked up. */
@@ -459,6 +505,11 @@ link_send_hello(RpLink *link)
 	uint8 hello[P2P_HELLO_MAX_SIZE];
 	P2pWriter w;
 
+	if (t->me == NULL)
+	{
+		link->state = RP_LINK_READY;
+		return RP_LINK_OPENED;
+	}
 	rp_random(seed, sizeof(seed));
 	p2p_writer_init(&w, hello, sizeof(hello));
 	rp_packing_begin(&link->packing, link->context);
@@ -493,26 +544,38 @@ rp_link_queue(RpLink *link, const void *request, size_t length, int64 timeout_ms
 	int64 deadline_us = link->queued > 0 ? link->deadline_us : PG_INT64_MAX;
 
 	Assert(!link->replied && (link->queued > 0 || link->state == RP_LINK_READY));
-	if (!PQenterPipelineMode(link->conn))
+	if (link->conn != NULL && !PQenterPipelineMode(link->conn))
 		deadline_us = 0;
 	link->queued++;
 	link_send_request(link, request, length, timeout_ms, false);
 	/* without a Sync of its own, a CALL would run in a transaction block */
-	if (!PQpipelineSync(link->conn) || !link_flush_output(link))
+	if (link->conn != NULL && (!PQpipelineSync(link->conn) || !link_flush_output(link)))
 		deadline_us = 0;
 	link->deadline_us = Min(link->deadline_us, deadline_us); /* sending is no progress */
 }
 
-/* Seal and send a request; streams: it may have several replies. */
-static void
-link_send_request(RpLink *link, const void *request, size_t length, int64 timeout_ms, bool streams)
+/* Seal a request and send it. Returns false if that fails. */
+static bool
+link_send_sealed(RpLink *link, const void *request, size_t length)
 {
 	P2pBlock packed = rp_pack(&link->packing, &link->session, request, length);
 	size_t capacity = p2p_session_frame_size(&link->session, packed.length);
 	uint8 *frame = palloc(capacity);
 	size_t frame_length;
+	bool is_sent;
 
 	Assert(link->session.state == P2P_SESSION_OPEN);
+	is_sent = p2p_session_seal(&link->session, packed.bytes, packed.length, frame, capacity,
+							   &frame_length) == P2P_OK &&
+			  link_send_message(link, frame, frame_length);
+	pfree(frame);
+	return is_sent;
+}
+
+/* Send a request; streams: it may have several replies. */
+static void
+link_send_request(RpLink *link, const void *request, size_t length, int64 timeout_ms, bool streams)
+{
 	Assert(link->state == RP_LINK_READY || link->queued > 0);
 	if (link->reply.maxlen > REPLY_KEEP_BYTES)
 	{
@@ -527,15 +590,12 @@ link_send_request(RpLink *link, const void *request, size_t length, int64 timeou
 	link->state = RP_LINK_BUSY;
 	link->streams = streams;
 	link->replied = false;
-	if (p2p_session_seal(&link->session, packed.bytes, packed.length, frame, capacity,
-						 &frame_length) != P2P_OK ||
-		!link_send_message(link, frame, frame_length) ||
-		(streams && PQsetSingleRowMode(link->conn) == 0))
+	if (!(link->target.me != NULL ? link_send_sealed(link, request, length)
+								  : link_send_message(link, request, length)))
 		link->deadline_us = 0; /* the next step reports the failure */
-	pfree(frame);
 }
 
-/* Send bytes as a query. */
+/* Send bytes as a query, or as a packet. On a channel, a later step notices a failure. */
 static bool
 link_send_message(RpLink *link, const void *bytes, size_t length)
 {
@@ -544,9 +604,15 @@ link_send_message(RpLink *link, const void *bytes, size_t length)
 	const int formats[1] = {1};
 
 	link->deadline_us = rp_monotonic_us() + link->timeout_us;
+	if (link->channel != NULL)
+	{
+		rp_packet_put(&link->channel->requests, link->streams ? RP_PACKET_STREAM : RP_PACKET_CALL,
+					  bytes, length);
+		return link_flush_output(link);
+	}
 	return PQsetnonblocking(link->conn, 1) == 0 &&
 		   PQsendQueryPrepared(link->conn, EXCHANGE_NAME, 1, values, lengths, formats, 1) &&
-		   link_flush_output(link);
+		   (!link->streams || PQsetSingleRowMode(link->conn) != 0) && link_flush_output(link);
 }
 
 /*
@@ -555,8 +621,15 @@ link_send_message(RpLink *link, const void *bytes, size_t length)
 static bool
 link_flush_output(RpLink *link)
 {
-	int left = PQflush(link->conn);
+	RpChannel *channel = link->channel;
+	int left;
 
+	if (channel == NULL)
+		left = PQflush(link->conn);
+	else /* if this fails, the socket is closed, and the next read says so */
+		left = rp_queue_send(&channel->requests, channel->socket)
+				   ? rp_queue_length(&channel->requests)
+				   : 0;
 	link->flushing = left > 0;
 	return left >= 0;
 }
@@ -569,8 +642,10 @@ link_step_ready(RpLink *link, bool socket_ready)
 
 	if (!socket_ready)
 		return RP_LINK_NOTHING;
-	if (!PQconsumeInput(link->conn))
+	if (!link_transfer(link))
 		return link_fail(link, NULL, PQerrorMessage(link->conn));
+	if (link->channel != NULL)
+		return link_take_packet(link);
 	/*
 	 * PQnotifies() makes libpq parse what has arrived: usually the error with which the server ends
 	 * the session.
@@ -603,6 +678,8 @@ link_step_waiting(RpLink *link, bool socket_ready)
 	if (socket_ready && !link_transfer(link))
 		return link_fail(link, NULL, PQerrorMessage(link->conn));
 	link->replied = false;
+	if (link->channel != NULL)
+		return link_take_packet(link);
 	if (!link_collect_results(link, &complete))
 		return link_fail(link, NULL, "unexpected response from the server");
 	if (complete)
@@ -616,7 +693,11 @@ link_step_waiting(RpLink *link, bool socket_ready)
 static bool
 link_transfer(RpLink *link)
 {
-	if (!PQconsumeInput(link->conn))
+	RpChannel *channel = link->channel;
+
+	if (channel != NULL)
+		channel->is_closed = !rp_queue_receive(&channel->replies, channel->socket, P2P_MAX_MESSAGE);
+	else if (!PQconsumeInput(link->conn))
 		return false;
 	return !link->flushing || link_flush_output(link);
 }
@@ -700,14 +781,58 @@ link_take_row(RpLink *link)
 		PQgetisnull(result, 0, 0))
 		return link_fail(link, NULL, "unexpected result of procedure replp2p.exchange");
 
-	link->replied_us = rp_monotonic_us();
 	link->result = NULL;
-	if (link->state == RP_LINK_GREETING)
-		event = link_take_welcome(link, PQgetvalue(result, 0, 0), PQgetlength(result, 0, 0));
-	else
-		event = link_take_frame(link, PQgetvalue(result, 0, 0), PQgetlength(result, 0, 0));
+	event = link_take_message(link, PQgetvalue(result, 0, 0), PQgetlength(result, 0, 0));
 	PQclear(result);
 	return event;
+}
+
+/* Handle the next packet of a channel, if it is complete. */
+static RpLinkEvent
+link_take_packet(RpLink *link)
+{
+	RpPacket packet;
+
+	if (!rp_packet_take(&link->channel->replies, &packet))
+		return link->channel->is_closed ? link_fail(link, NULL, "the spoke has disconnected")
+										: RP_LINK_NOTHING;
+	if (packet.kind == RP_PACKET_FAILED)
+		return link_fail(link, "on the spoke",
+						 pnstrdup((const char *) packet.body.bytes,
+								  Min(packet.body.length, RP_ERROR_TEXT_SIZE)));
+	if (packet.kind == RP_PACKET_REPLY && link->state != RP_LINK_READY)
+		return link_take_message(link, packet.body.bytes, packet.body.length);
+	if (packet.kind != RP_PACKET_END || !link->streams)
+		return link_fail(link, NULL, "unexpected response from the spoke");
+	link->state = RP_LINK_READY;
+	return RP_LINK_NOTHING;
+}
+
+/* Note that link->reply has the next reply. */
+static RpLinkEvent
+link_replied(RpLink *link)
+{
+	link->unproven = 0;
+	link->queued -= link->queued > 0;
+	if (link->streams || link->queued > 0)
+		link->replied = true;
+	else
+		link->state = RP_LINK_READY;
+	return RP_LINK_REPLIED;
+}
+
+/* Handle a message of the peer. */
+static RpLinkEvent
+link_take_message(RpLink *link, const void *bytes, size_t length)
+{
+	link->replied_us = rp_monotonic_us();
+	if (link->state == RP_LINK_GREETING)
+		return link_take_welcome(link, bytes, length);
+	if (link->target.me != NULL)
+		return link_take_frame(link, bytes, length);
+	resetStringInfo(&link->reply);
+	appendBinaryStringInfo(&link->reply, bytes, (int) length);
+	return link_replied(link);
 }
 
 /* Check the answer to HELLO, which ends the handshake. */
@@ -766,11 +891,5 @@ link_take_frame(RpLink *link, const void *bytes, size_t length)
 		link->reply.len = (int) plain_length;
 	else
 		appendBinaryStringInfo(&link->reply, (const char *) message.bytes, (int) message.length);
-	link->unproven = 0;
-	link->queued -= link->queued > 0;
-	if (link->streams || link->queued > 0)
-		link->replied = true;
-	else
-		link->state = RP_LINK_READY;
-	return RP_LINK_REPLIED;
+	return link_replied(link);
 }

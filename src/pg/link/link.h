@@ -7,6 +7,8 @@
  *	    ^               |            |            |            |           |          |        |
  *	    +-- backoff ----+------------+------------+------------+-----------+----------+--------+
  *
+ * A link to a spoke uses a channel (channel.h) in place of libpq, and goes from IDLE to GREETING.
+ *
  * Nothing here blocks. The caller waits until rp_link_socket() is ready for rp_link_wants(), or
  * until rp_link_timeout() has passed. Then it calls rp_link_step(), which returns what has
  * happened. A link belongs to one process and has no lock.
@@ -19,6 +21,7 @@
 #include "lib/stringinfo.h"
 #include "libpq-fe.h"
 
+#include "link/channel.h"
 #include "link/host_names.h"
 #include "node/identity.h"
 #include "node/shmem.h"
@@ -53,17 +56,20 @@ typedef enum RpLinkEvent
 } RpLinkEvent;
 
 /* The peer to connect to, and our own identity. */
-
-/* A non-blocking connection to one peer, on which this process sends requests. */
 typedef struct RpLinkTarget
 {
-	const RpIdentity *me; /* must outlive the link */
+	/*
+	 * It must outlive the link. NULL: the link carries the session of a hub to this spoke's own
+	 * server. It has no handshake of its own, and passes messages on as they are.
+	 */
+	const RpIdentity *me;
 	P2pId group;
 	P2pId peer; /* node id that the peer must prove to have */
 	const char *dsn;
 	const char *application_name;
 } RpLinkTarget;
 
+/* A non-blocking connection to one peer, on which this process sends requests. */
 typedef struct RpLink
 {
 	/* public, read-only */
@@ -86,6 +92,7 @@ typedef struct RpLink
 	P2pSession session;
 	RpPacking packing;
 	PGconn *conn;
+	RpChannel *channel; /* in place of conn */
 	RpResolve *resolve;
 	PostgresPollingStatusType polling;
 	bool flushing;     /* libpq has output that is not sent yet */
@@ -152,6 +159,11 @@ void rp_link_stream(RpLink *link, const void *request, size_t length, int64 time
  */
 void rp_link_queue(RpLink *link, const void *request, size_t length, int64 timeout_ms);
 /*
+ * Return the connection of a READY link that is no channel, for a tunnel. The caller then must not
+ * step the link. It ends the connection by rp_link_fail() or rp_link_free().
+ */
+PGconn *rp_link_connection(RpLink *link);
+/*
  * Stop reading from a BUSY link until until_us (monotonic). Meanwhile, the peer can send only as
  * much as the socket buffers hold.
  */
@@ -171,6 +183,8 @@ void rp_link_restart(RpLink *link);
  * the peer has sent a valid reply.
  */
 void rp_link_backoff_reset(RpLink *link);
+/* End the backoff of a link, because its peer can be reached again. */
+void rp_link_retry_now(RpLink *link);
 /* Let the link reconnect soon after its next failure, because commits may need the peer. */
 void rp_link_backoff_shorten(RpLink *link);
 

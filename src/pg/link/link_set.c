@@ -22,7 +22,7 @@
 /* The properties of a link for which the WaitEventSet was built. */
 typedef struct Watched
 {
-	const RpLink *link;
+	const void *owner;
 	uint64 sockets;
 	uint32 wants;
 	pgsocket socket;
@@ -89,13 +89,16 @@ rp_linkset_begin(RpLinkSet *set)
 int
 rp_linkset_add(RpLinkSet *set, RpLink *link)
 {
-	Watched *watched = &set->links[set->nlinks];
+	return rp_linkset_add_socket(set, link, link->sockets, rp_link_socket(link),
+								 rp_link_wants(link));
+}
 
+int
+rp_linkset_add_socket(RpLinkSet *set, const void *owner, uint64 sockets, pgsocket socket,
+					  uint32 wants)
+{
 	Assert(set->nlinks < RP_LINKSET_MAX);
-	watched->link = link;
-	watched->sockets = link->sockets;
-	watched->wants = rp_link_wants(link);
-	watched->socket = rp_link_socket(link);
+	set->links[set->nlinks] = (Watched) {owner, sockets, wants, socket};
 	return set->nlinks++;
 }
 
@@ -137,7 +140,7 @@ set_fits_links(const RpLinkSet *set)
 		const Watched *a = &set->links[i];
 		const Watched *b = &set->watched[i];
 
-		if (a->link != b->link || a->sockets != b->sockets || a->wants != b->wants ||
+		if (a->owner != b->owner || a->sockets != b->sockets || a->wants != b->wants ||
 			a->socket != b->socket)
 			return false;
 	}

@@ -30,6 +30,12 @@ void rp_linkset_begin(RpLinkSet *set);
 /* Add a link to the set for this round. Return the link's number, for rp_linkset_ready(). */
 int rp_linkset_add(RpLinkSet *set, RpLink *link);
 /*
+ * Add any socket like a link. `wants` has WL_SOCKET_* events, or is 0. If a new socket can have the
+ * number of an old one, `owner` or `sockets` must differ.
+ */
+int rp_linkset_add_socket(RpLinkSet *set, const void *owner, uint64 sockets, pgsocket socket,
+						  uint32 wants);
+/*
  * Wait until the socket of a link in the set is ready, the latch is set, or timeout_ms has passed.
  * Resets the latch. Does not process interrupts.
  */

@@ -46,6 +46,7 @@ rp_detector_refresh(RpNode *node)
 			p2p_swim_admit(swim, slot, now_us);
 		else
 			p2p_swim_remove(swim, slot);
+		p2p_swim_set_indirect(swim, slot, node->members[slot].linkage == RP_LINKAGE_NONE, now_us);
 	}
 	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);

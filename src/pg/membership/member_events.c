@@ -99,26 +99,27 @@ rp_losses_report(RpNode *node)
 	{
 		Loss *loss = &losses[slot];
 		P2pOrigin origin;
-		bool is_member;
+		bool is_watched; /* the members that have links to it report the loss of a member */
 		const char *name;
 
 		if (rp_detector_has_died(node, slot) == loss->is_open)
 			continue;
 		LWLockAcquire(&node->lock, LW_SHARED);
-		is_member = node->members[slot].status == RP_MEMBER_ADMITTED;
+		is_watched = node->members[slot].status == RP_MEMBER_ADMITTED &&
+					 node->members[slot].linkage != RP_LINKAGE_NONE;
 		origin = node->members[slot].origin;
 		LWLockRelease(&node->lock);
 		name = rp_member_name(node, slot);
-		if (is_member && !loss->is_open)
+		if (is_watched && !loss->is_open)
 			silence_report(node, slot, &origin, name);
-		else if (is_member)
+		else if (is_watched)
 			rp_event_report(node,
 							(RpEvent) {RP_EVENT_BACK, name,
 									   .key = rp_event_key(RP_EVENT_BACK, &origin, loss->counter)},
 							"node \"%s\" hears from node \"%s\" again, after %s",
 							rp_member_name(node, RP_SELF), name,
 							rp_duration_rounded(rp_monotonic_us() - loss->heard_us));
-		loss->is_open = is_member && !loss->is_open;
+		loss->is_open = is_watched && !loss->is_open;
 	}
 }
 

@@ -35,6 +35,7 @@
 #include "utils/builtins.h"
 #include "utils/syscache.h"
 
+#include "link/linkage.h"
 #include "membership/applied_vector.h"
 #include "membership/evict_cuts.h"
 #include "membership/join_undo.h"
@@ -446,6 +447,7 @@ node_copy(RpNode *node, const LoadedNode *loaded)
 		rp_node_fault_set(node, RP_FAULT_EVICTED, loaded->status == RP_NODE_EVICTED);
 		pg_atomic_write_u32(&node->own_role, 1 + (uint32) loaded->members[RP_SELF].role);
 		node->nmembers = Max(node->nmembers, loaded->nmembers);
+		rp_linkage_update(node);
 		released_copy(node, loaded);
 		node->any_evicted = loaded->any_evicted;
 		node->cuts_known = loaded->cuts_known;

@@ -30,6 +30,7 @@
 #include "storage/lwlock.h"
 #include "utils/timestamp.h"
 
+#include "node/slot_set.h"
 #include "server/compat_origins.h"
 #include "support/error_text.h"
 #include "support/settings.h"
@@ -121,6 +122,14 @@ typedef struct RpWorkerEntry
 	RpError last_error;
 } RpWorkerEntry;
 
+/* How this node and a member reach each other: link/linkage.h. */
+typedef enum RpLinkage
+{
+	RP_LINKAGE_DIRECT = 0, /* this node connects to the member's address */
+	RP_LINKAGE_TUNNEL,     /* the member is a spoke of this node */
+	RP_LINKAGE_NONE    /* one of them is a spoke, and the other is none of its hubs: no link */
+} RpLinkage;
+
 /* A present or former member. Lock: RpNode.lock. */
 typedef struct RpMember
 {
@@ -130,6 +139,9 @@ typedef struct RpMember
 	char name[NAMEDATALEN];
 	char dsn[P2P_DSN_SIZE];
 	uint64 dsn_serial; /* serial of the membership row that set dsn: gossip/addresses.c */
+	bool is_spoke;     /* these three follow from the dsns */
+	RpSlotSet hubs;
+	RpLinkage linkage;
 	uint8 public_key[P2P_PUBLIC_KEY_SIZE];
 	/*
 	 * The member's replication origin. This node's own is for displaced rows that return. A former

@@ -30,6 +30,7 @@
 #include "join/admission/invites.h"
 #include "leader/leader_sql.h"
 #include "link/dsn.h"
+#include "link/linkage.h"
 #include "membership/adopted_roles.h"
 #include "membership/evict.h"
 #include "membership/majority.h"
@@ -57,6 +58,7 @@
 #include "schema/send/key_index.h"
 #include "schema/turn/turn_log.h"
 #include "sequences/numbers.h"
+#include "spokes/rules.h"
 #include "support/monotonic.h"
 #include "support/random.h"
 #include "support/settings.h"
@@ -90,6 +92,18 @@ self_describe(const RpIdentity *me, const char *name, const char *dsn, RpMembers
 	memcpy(row->public_key, me->public_key, sizeof(row->public_key));
 }
 
+/* ERROR if this node is the only hub of a spoke. */
+static void
+dependent_absent_required(RpNode *node)
+{
+	const char *spoke = rp_dependent_spoke(node, RP_SELF);
+
+	if (spoke != NULL)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("this node is the only hub of node \"%s\"", spoke),
+				errhint("First give that spoke another hub: call replp2p.set_node_dsn() there."));
+}
+
 /* SQL: create_group(node_name name, dsn text, group_name name) -> text, the node's id. */
 Datum
 rp_create_group(PG_FUNCTION_ARGS)
@@ -107,6 +121,10 @@ rp_create_group(PG_FUNCTION_ARGS)
 	rp_name_required("group", group_name);
 	rp_node_absent_required();
 	rp_dsn_require_own(dsn);
+	if (rp_dsn_is_spoke(dsn))
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("a spoke cannot create a group"),
+				errhint("Create the group on a hub, whose dsn lacks the keyword \"hubs\"."));
 
 	rp_setup_begin();
 	rp_random(&group, sizeof(group));
@@ -176,6 +194,7 @@ rp_create_invite(PG_FUNCTION_ARGS)
 	rp_writable_required("replp2p.create_invite()");
 	await_creation();
 	node = rp_active_node_required("replp2p.create_invite()");
+	rp_spoke_refuse(node, RP_SELF, "invite nodes", "Call replp2p.create_invite() on a hub.");
 	if (rp_node_is_relay(node))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("a relay cannot invite nodes, because it has no tables that they could "
@@ -548,6 +567,7 @@ rp_leave_group(PG_FUNCTION_ARGS)
 			rp_write_refuse(refusal);
 		joiner_absent_required(node);
 		replicas_absent_required();
+		dependent_absent_required(node);
 	}
 	/*
 	 * A node that is not a full member yet has no stream in which it could announce its
@@ -625,12 +645,34 @@ peer_dsn_set(RpNode *node, int slot, const char *name, const char *dsn)
 
 	rp_dsn_inspect(dsn, &probe);
 	rp_dsn_require("dsn", &probe);
+	if (rp_dsn_is_spoke(dsn))
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("cannot choose the hubs of another node"),
+				errhint("Call replp2p.set_node_dsn() on node \"%s\".", name));
 	(void) rp_catalog_execute("UPDATE replp2p.members SET dsn = $2 WHERE slot = $1", SPI_OK_UPDATE,
 							  args, lengthof(args));
 	ereport(NOTICE, errmsg("only this node uses the new dsn of node \"%s\"", name),
 			errdetail("The whole group uses a new dsn only after replp2p.set_node_dsn() is "
 					  "called on that node itself."));
 	rp_members_changed(node);
+}
+
+/* ERROR unless this node can be a spoke with this dsn. */
+static void
+spoke_possible_required(RpNode *node, const char *name, const char *dsn)
+{
+	RpCatalog catalog;
+	const char *why;
+
+	rp_catalog_open(&catalog);
+	why = rp_hubs_judge(node, name, dsn, false);
+	if (why != NULL)
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("this node cannot be a spoke of these hubs"), errdetail_internal("%s", why),
+				errhint("Name members that are no spokes: see replp2p.stat_members."));
+	rp_catalog_close(&catalog);
+	dependent_absent_required(node);
+	replicas_absent_required();
 }
 
 /*
@@ -665,6 +707,8 @@ rp_set_node_dsn(PG_FUNCTION_ARGS)
 	}
 	self_read(own_name, old_dsn, &status, node);
 	rp_dsn_require_own(dsn);
+	if (rp_dsn_is_spoke(dsn))
+		spoke_possible_required(node, own_name, dsn);
 
 	rp_identity_read(MyDatabaseId, me);
 	self_describe(me, own_name, dsn, &row);

@@ -459,7 +459,8 @@ rp_get_stat_links(PG_FUNCTION_ARGS)
 
 	rp_row_begin(&row, fcinfo);
 	for (int slot = RP_SELF + 1; view != NULL && slot < view->nmembers; slot++)
-		if (view->members[slot].m.status == RP_MEMBER_ADMITTED)
+		if (view->members[slot].m.status == RP_MEMBER_ADMITTED &&
+			view->members[slot].m.linkage != RP_LINKAGE_NONE)
 			put_link(&row, view, slot);
 	return (Datum) 0;
 }

@@ -50,6 +50,7 @@
 #include "sequences/first_join.h"
 #include "sequences/numbers.h"
 #include "server/compat_version.h"
+#include "spokes/rules.h"
 #include "support/own_lock.h"
 #include "transfer/dump.h"
 #include "wal/barrier.h"
@@ -212,7 +213,8 @@ request_judge(Request *request)
 						  "the joining node runs an older major version of PostgreSQL"};
 	if (name_is_taken(request))
 		return (Refusal) {P2P_ERROR_NAME_TAKEN, "another member has this name"};
-	return granted;
+	refusal.text = rp_hubs_judge(request->node, join->name, join->dsn, true);
+	return refusal.text != NULL ? (Refusal) {P2P_ERROR_HUBS, refusal.text} : granted;
 }
 
 /*

@@ -116,7 +116,7 @@ sponsors_find(RpNode *node)
 		RpSponsor *sponsor;
 
 		if (member->status != RP_MEMBER_ADMITTED || member->role == RP_ROLE_RELAY ||
-			!contact->connected || contact->heard_phase != P2P_PHASE_ACTIVE)
+			member->is_spoke || !contact->connected || contact->heard_phase != P2P_PHASE_ACTIVE)
 			continue;
 		sponsor = palloc_object(RpSponsor);
 		sponsor->id = member->origin.id;

@@ -47,6 +47,7 @@
 #include "join/progress.h"
 #include "join/tables/other_donors.h"
 #include "join/write.h"
+#include "link/linkage.h"
 #include "node/subjects/join_progress.h"
 #include "node/workers/worker.h"
 #include "support/monotonic.h"
@@ -222,7 +223,8 @@ candidates_read(RpJoin *join)
 		candidate->name = rp_join_text(rows, i, RP_LIST_DONOR_NAME);
 		candidate->dsn = rp_join_text(rows, i, RP_LIST_DONOR_DSN);
 		candidate->place = hash_bytes_extended(candidate->id.bytes, P2P_ID_SIZE, seed);
-		if (p2p_id_compare(&candidate->id, &join->me.self.id) != 0)
+		if (p2p_id_compare(&candidate->id, &join->me.self.id) != 0 &&
+			rp_linkage_is_direct(join->dsn, candidate->name, candidate->dsn))
 			candidates = lappend(candidates, candidate);
 	}
 	list_sort(candidates, compare_places);

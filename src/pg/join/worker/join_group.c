@@ -82,6 +82,8 @@ static const struct
 	 "Install a current release of the server and of pg_dump at the sponsor, and let the "
 	 "superuser connect locally without a password (pg_hba.conf). "
 	 "Or use an invite of another member."},
+	{P2P_ERROR_HUBS, ERRCODE_INVALID_PARAMETER_VALUE, "this node cannot be a spoke of these hubs",
+	 "As hubs, name members that are no spokes, and use an invite of one of them."},
 };
 
 /* Parse the text of an invite; ERROR if it is malformed. */

@@ -62,6 +62,9 @@ typedef struct RpContact
 	bool wants_push;   /* writer: gossip, without the lock */
 	dsm_handle parcel; /* what the member has pushed; a backend sets it, and gossip clears it */
 
+	/* The backend that serves the tunnel of this spoke; 0 = none. Also read without the lock. */
+	pid_t tunnel_pid;
+
 	/*
 	 * The fields below come from the member's newest signed state, whichever peer has relayed it.
 	 * Writers: gossip, and backends that serve peers.

@@ -11,6 +11,7 @@
 #include "storage/latch.h"
 #include "storage/lwlock.h"
 
+#include "node/slot_set.h"
 #include "p2p_message.h"
 
 struct RpNode;
@@ -20,26 +21,6 @@ struct RpNode;
  * before this node notices that the old connection is lost.
  */
 #define RP_MAX_POLLERS (2 * P2P_MAX_MEMBERS)
-
-/* A set of member slots, as a bitmap. */
-typedef struct RpSlotSet
-{
-	uint64 bits[P2P_MAX_MEMBERS / 64];
-} RpSlotSet;
-
-/* Add a slot to the set. */
-static inline void
-rp_slots_add(RpSlotSet *set, int slot)
-{
-	set->bits[slot / 64] |= UINT64CONST(1) << (slot % 64);
-}
-
-/* Return whether the set contains the slot. */
-static inline bool
-rp_slots_has(const RpSlotSet *set, int slot)
-{
-	return (set->bits[slot / 64] & (UINT64CONST(1) << (slot % 64))) != 0;
-}
 
 /*
  * The backends that wait for new batches on behalf of a peer's PULL request (a long poll). Each

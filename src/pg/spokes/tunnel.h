@@ -1,0 +1,56 @@
+/*
+ * tunnel.h
+ *	  The format of a tunnel: the connection of a spoke on which its hub sends requests.
+ *
+ *	  hub										  spoke
+ *	  link --Unix socket--> backend  <==tunnel==  gossip worker --own dsn--> backend
+ *	  link --Unix socket--> (hub_end.c)			  (spoke_end.c) --own dsn--> backend
+ *
+ * The spoke connects and proves its key like any peer, and sends TUNNEL. If the hub agrees, the
+ * spoke sends SWITCH, and both go into the COPY BOTH mode of the server's protocol. Each CopyData
+ * message is then one segment: u8 kind, u32 channel, and the rest. The hub numbers the channels
+ * (link/channel.h), and the first DATA opens one.
+ *
+ * Segments are not sealed. A channel carries a session of its own, so the network can do no more
+ * with a tunnel than with any other connection.
+ *
+ * No channel can hold up another one. Channels take turns with short segments, and only while the
+ * connection takes them without waiting. A link that does not read is sent no more than its window,
+ * as in SSH (RFC 4254, 5.2). Requests need no window, because each link waits for its replies.
+ */
+#ifndef RP_SPOKES_TUNNEL_H
+#define RP_SPOKES_TUNNEL_H
+
+#include "postgres.h"
+
+#include "support/settings.h"
+
+/* ONLY APPEND. */
+typedef enum RpSegmentKind
+{
+	RP_SEGMENT_DATA = 1,   /* bytes of the channel */
+	RP_SEGMENT_CREDIT = 2, /* from the hub: the link has read RP_TUNNEL_CREDIT more bytes */
+	RP_SEGMENT_CLOSE = 3,  /* from the hub: the link has closed the channel */
+	RP_SEGMENT_PING = 4    /* the sender has had nothing to say for RP_TUNNEL_PING_US */
+} RpSegmentKind;
+
+#define RP_SEGMENT_HEADER_SIZE 5
+/* Less than the least that libpq reads at once, so that each read completes a segment. */
+#define RP_SEGMENT_MAX_DATA 8000
+
+/* Further links of the hub wait until a channel is closed. */
+#define RP_TUNNEL_CHANNELS 16
+/* The spoke sends so many bytes of a channel ahead: 28 MB a second on a line of 150 ms. */
+#define RP_TUNNEL_WINDOW (4 * 1024 * 1024)
+#define RP_TUNNEL_CREDIT (RP_TUNNEL_WINDOW / 4)
+
+#define RP_TUNNEL_PING_US 2000000
+
+/* Return after how many microseconds without a segment either end closes a tunnel. */
+static inline int64
+rp_tunnel_timeout_us(void)
+{
+	return RP_TUNNEL_PING_US + rp_connect_timeout_s * INT64CONST(1000000);
+}
+
+#endif /* RP_SPOKES_TUNNEL_H */
