@@ -540,7 +540,7 @@ sub round_run
 	}
 	foreach my $system ($wanted{large} ? grep { $_->preload eq 'replp2p' } @order : ())
 	{
-		turn($system, 24, $round, sub { Bench::Large::group($system, \&cluster_make) }, [ large => \&Bench::Large::measure ]);
+		turn($system, 23, $round, sub { Bench::Large::group($system, \&cluster_make) }, [ large => \&Bench::Large::measure ]);
 	}
 	foreach my $system ($wanted{objects} ? grep { $_->preload eq 'replp2p' } @order : ())
 	{

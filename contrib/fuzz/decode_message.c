@@ -10,6 +10,7 @@
 #include "p2p_vote_message.h"
 #include "p2p_compare.h"
 #include "p2p_copy.h"
+#include "p2p_delta.h"
 #include "p2p_fetch.h"
 #include "p2p_message.h"
 
@@ -87,6 +88,26 @@ put_fetch(P2pWriter *w, const P2pFetch *fetch)
 	p2p_put_fetch(w, fetch);
 }
 
+/* Read a DELTA twice in one session, so that the second finds the bases of the first. */
+static void
+delta_read(const uint8_t *bytes, size_t length)
+{
+	static P2pDeltaBases bases;
+	static uint8_t message[P2P_DELTA_MAX_LENGTH];
+
+	p2p_delta_begin(&bases);
+	for (int i = 0; i < 2; i++)
+	{
+		P2pReader r = fuzz_reader(bytes, length);
+		size_t restored = p2p_get_delta_length(&r);
+
+		if (p2p_get_delta(&r, &bases, message + sizeof(message) - restored, restored) != P2P_OK)
+			return;
+		if (restored <= FUZZ_MAX_INPUT)
+			fuzz_gossip(message + sizeof(message) - restored + 1, restored - 1);
+	}
+}
+
 void
 fuzz_message(const uint8_t *bytes, size_t length)
 {
@@ -101,6 +122,9 @@ fuzz_message(const uint8_t *bytes, size_t length)
 		case P2P_MSG_GOSSIP:
 		case P2P_MSG_GOSSIP_REPLY:
 			fuzz_gossip(bytes, length);
+			break;
+		case P2P_MSG_DELTA:
+			delta_read(bytes, length);
 			break;
 		case P2P_MSG_PULL:
 			ROUND_TRIP(P2pPull, p2p_get_pull, p2p_put_pull, P2P_PULL_MAX_SIZE);

@@ -16,6 +16,7 @@
 #include "p2p_body.h"
 #include "p2p_compare.h"
 #include "p2p_copy.h"
+#include "p2p_delta.h"
 #include "p2p_event.h"
 #include "p2p_fetch.h"
 #include "p2p_image.h"
@@ -73,6 +74,19 @@ put_message(P2pWriter *w)
 
 	put_writer("message", number++, w, 0);
 	*w = start();
+}
+
+/* Write the GOSSIP in w as a DELTA, the first of its session. */
+static void
+put_delta(const P2pWriter *w)
+{
+	static P2pDeltaBases bases;
+	static uint8_t bytes[FUZZ_MAX_INPUT];
+	P2pWriter delta;
+
+	p2p_writer_init(&delta, bytes, sizeof(bytes));
+	p2p_put_delta(&delta, &bases, w->data, w->length);
+	put_message(&delta);
 }
 
 static void
@@ -311,6 +325,7 @@ seed_messages(void)
 	w = start();
 	p2p_put_gossip(&w, P2P_MSG_GOSSIP, &gossip);
 	put_writer("gossip", 0, &w, 1);
+	put_delta(&w);
 	put_message(&w);
 	p2p_put_pull(&w, &pull);
 	put_writer("pull", 0, &w, 1);

@@ -13,6 +13,7 @@
 #   make parallel              parallel apply with four workers; SEEDS= and PLANT= as above
 #   make parallel-plants       does that find each of its planted bugs?
 #   make gossip                failure detection and gossip; NODES=, LOSS=, SEED= and HOURS= change the groups
+#   make gossip-bytes          the bytes of gossip, as a table for contrib/bench/SCALE.md
 #   make gossip-plants         does that notice if a rule of the algorithm is left out?
 #
 # The exhaustive goals also try clones of a node, waiting commits, the repair and comparison of rows,
@@ -56,8 +57,8 @@ $(BUILD)/sim: $(SIM_OBJECTS) $(CORE_OBJECTS)
 $(BUILD)/exhaustive: $(EXHAUSTIVE_OBJECTS) $(CORE_OBJECTS)
 	@$(CC) $^ -lsodium -o $@
 
-$(BUILD)/swim: $(SWIM_OBJECTS) $(BUILD)/sim_objects/random.o $(BUILD)/core/p2p_swim.o
-	@$(CC) $^ -o $@
+$(BUILD)/swim: $(SWIM_OBJECTS) $(BUILD)/sim_objects/random.o $(CORE_OBJECTS)
+	@$(CC) $^ -lsodium -o $@
 
 MODEL := model/model.c model/model.h model/seen.c model/seen.h
 
@@ -211,6 +212,9 @@ gossip: $(BUILD)/swim
 	@$(BUILD)/swim $(if $(NODES),nodes=$(NODES)) $(if $(LOSS),loss=$(LOSS)) $(if $(SEED),seed=$(SEED)) \
 		$(if $(HOURS),hours=$(HOURS))
 
+gossip-bytes: $(BUILD)/swim
+	@$(BUILD)/swim bytes
+
 gossip-plants: $(BUILD)/swim
 	@$(BUILD)/swim plants
 
@@ -220,4 +224,4 @@ clean:
 -include $(wildcard $(BUILD)/*/*.d)
 
 .SECONDARY:
-.PHONY: all parallel parallel-plants terms terms-plants turn turn-search turn-plants sim plants exhaustive exhaustive-plants gossip gossip-plants clean
+.PHONY: all parallel parallel-plants terms terms-plants turn turn-search turn-plants sim plants exhaustive exhaustive-plants gossip gossip-bytes gossip-plants clean

@@ -7,7 +7,8 @@
  *	                  varint m, m * block (a signed state), varint d, d * { origin, u64 counter,
  *	                  varint a, a * origin (accusers), u8 asks, origin (asker) },
  *	                  varint r, r * { origin, u64 same_since, u64 counter, u32 age_s,
- *	                  64 signature }, u8 is_brief, varint applied_seq, u8 cannot_apply
+ *	                  64 signature }, u8 is_brief, varint applied_seq, u8 cannot_apply,
+ *	                  u8 wants_push, block events, varint events_digest; u8 relays unless it is 0
  *	  PULL            u32 wait_ms, u32 max_bytes, u32 max_replies, varint n,
  *	                  n * { origin, u64 after_seq, u32 parts, u8 from_start }; if reply_bytes is
  *	                  not 0, then u32 reply_bytes, u8 continues, n * varint offset
@@ -308,6 +309,20 @@ get_suspicion(P2pReader *r, P2pGossipSuspicion *suspicion)
 	return status;
 }
 
+static P2pRelays
+get_relays(P2pReader *r)
+{
+	uint8_t relays;
+
+	if (p2p_reader_left(r) == 0)
+		return P2P_RELAYS_ALL;
+	relays = p2p_get_u8(r);
+	if (relays == P2P_RELAYS_SOME || relays == P2P_RELAYS_NONE)
+		return (P2pRelays) relays;
+	p2p_reader_fail(r);
+	return P2P_RELAYS_ALL;
+}
+
 /* Write GOSSIP or GOSSIP_REPLY. */
 void
 p2p_put_gossip(P2pWriter *w, P2pMessageKind kind, const P2pGossip *gossip)
@@ -346,6 +361,8 @@ p2p_put_gossip(P2pWriter *w, P2pMessageKind kind, const P2pGossip *gossip)
 	p2p_put_u8(w, gossip->wants_push);
 	p2p_put_block(w, gossip->events.bytes, gossip->events.length);
 	p2p_put_varint(w, gossip->events_digest);
+	if (gossip->relays != P2P_RELAYS_ALL)
+		p2p_put_u8(w, (uint8_t) gossip->relays);
 }
 
 /* Read GOSSIP or GOSSIP_REPLY. The states point into the message and are not verified. */
@@ -392,32 +409,18 @@ p2p_get_gossip(P2pReader *r, P2pGossip *gossip)
 	gossip->wants_push = p2p_get_bool(r);
 	gossip->events.bytes = p2p_get_block(r, P2P_EVENTS_BLOCK_SIZE, &gossip->events.length);
 	gossip->events_digest = p2p_get_varint(r);
+	gossip->relays = get_relays(r);
 	return status == P2P_OK ? finish(r) : status;
-}
-
-void
-p2p_digest_take(P2pGossip *kept, const P2pGossip *reply)
-{
-	for (uint32_t i = 0; reply->is_brief && reply->ndigest == 1 && i < kept->ndigest; i++)
-	{
-		if (p2p_origin_equal(&kept->digest[i].node, &reply->digest[0].node))
-		{
-			kept->digest[i] = reply->digest[0];
-			return;
-		}
-	}
-	kept->ndigest = reply->ndigest;
-	memcpy(kept->digest, reply->digest, sizeof(P2pDigestEntry) * reply->ndigest);
 }
 
 /* Return an upper bound of the bytes that p2p_put_gossip writes. */
 size_t
 p2p_gossip_size(const P2pGossip *gossip)
 {
-	size_t size = 1 + 8 + 4 + 4 + 4 + 10 + 10 + 10 + 10 + 1 + 10 + 1 + 1 + 10;
+	size_t size = P2P_GOSSIP_HEAD_SIZE + 10 + 10 + 10 + 10 + 1 + 10 + 1 + 1 + 10 + 1;
 
 	size += 10 + gossip->events.length;
-	size += (size_t) gossip->ndigest * (P2P_ID_SIZE + 4 + 8 + 8);
+	size += (size_t) gossip->ndigest * P2P_DIGEST_ENTRY_SIZE;
 	for (uint32_t i = 0; i < gossip->nstates; i++)
 		size += 10 + gossip->states[i].length;
 	size +=

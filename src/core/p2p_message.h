@@ -12,6 +12,7 @@
  *	  PUSH         the client's incarnation, and batches as in PULL_REPLY. The reply is a PULL for
  *				   the next ones. A server requests it with wants_push in GOSSIP_REPLY
  *	  PACKED       a short PULL_REPLY or PUSH, compressed (p2p_dictionary.h)
+ *	  DELTA        a GOSSIP or GOSSIP_REPLY, without what it repeats of earlier ones (p2p_delta.h)
  *	  ACKS         another reply to PULL: what the server has stored and applied of the client's own
  *				   transactions. A client requests it with the awaits_ fields of GOSSIP
  *	  JOIN_CHECK / JOIN  a joiner's name, dsn and invite secret; reply JOIN_REPLY
@@ -31,9 +32,8 @@
  * passes it on. So acks and new addresses also reach nodes that have no link to the member. ACKS is
  * not signed: it concerns only the client, and costs much less.
  *
- * A member signs its state again every few seconds, as a heartbeat, and sends it to all others.
- * Both a state and a digest grow with the group. So a heartbeat has neither: it is a renewal in a
- * brief GOSSIP. Otherwise the idle traffic of a node would grow with the square of the group.
+ * A member signs its state again every few seconds, as a heartbeat. A renewal then takes the place
+ * of the state. p2p_spread.c says who sends which states.
  */
 #ifndef P2P_MESSAGE_H
 #define P2P_MESSAGE_H
@@ -69,7 +69,8 @@ typedef enum P2pMessageKind
 	P2P_MSG_VOTE = 18,
 	P2P_MSG_PUSH = 19,
 	P2P_MSG_PACKED = 20,
-	P2P_MSG_TUNNEL = 24
+	P2P_MSG_DELTA = 21,
+	P2P_MSG_TUNNEL = 22
 } P2pMessageKind;
 
 /* The stage of its membership that a node reports in its state. ONLY APPEND. */
@@ -214,6 +215,14 @@ typedef struct P2pGossipSuspicion
 	P2pOrigin asker; /* zeros unless asks */
 } P2pGossipSuspicion;
 
+/* Which states of other members the sender of a message needs from its receiver. ONLY APPEND. */
+typedef enum P2pRelays
+{
+	P2P_RELAYS_ALL = 0,  /* it has no link to the receiver, or the session has no way to say it */
+	P2P_RELAYS_SOME = 1, /* it has no link to some other member that may be alive */
+	P2P_RELAYS_NONE = 2
+} P2pRelays;
+
 /* The contents of a GOSSIP or GOSSIP_REPLY message. */
 typedef struct P2pGossip
 {
@@ -245,7 +254,12 @@ typedef struct P2pGossip
 	bool wants_push;      /* only in a reply: the server gets no connection to the client's node */
 	P2pBlock events;      /* only in a request: p2p_events_send() */
 	uint64_t events_digest; /* only in a reply: of the server's event log, with these events */
+	P2pRelays relays;       /* any but P2P_RELAYS_ALL needs P2P_PROTOCOL_DELTAS */
 } P2pGossip;
+
+/* Sizes in bytes of what precedes the digest of a message, with the kind, and of a digest entry. */
+#define P2P_GOSSIP_HEAD_SIZE 21
+#define P2P_DIGEST_ENTRY_SIZE (P2P_ID_SIZE + 4 + 8 + 8)
 
 /*
  * Write a gossip message. kind is P2P_MSG_GOSSIP or P2P_MSG_GOSSIP_REPLY.
@@ -256,9 +270,6 @@ typedef struct P2pGossip
 void p2p_put_gossip(P2pWriter *w, P2pMessageKind kind, const P2pGossip *gossip);
 
 P2pStatus p2p_get_gossip(P2pReader *r, P2pGossip *gossip);
-
-/* Update the digest in *kept from a reply. A brief reply changes only the entry that it has. */
-void p2p_digest_take(P2pGossip *kept, const P2pGossip *reply);
 
 /* Return an upper bound of the size in bytes of the encoded message. */
 size_t p2p_gossip_size(const P2pGossip *gossip);

@@ -49,6 +49,8 @@
 #define P2P_PROTOCOL_RESUMING 2
 /* From this version on, a member can be a spoke (p2p_hubs.h). */
 #define P2P_PROTOCOL_SPOKES 2
+/* From this version on, gossip may be sent as DELTA, and has P2pGossip.relays (p2p_message.h). */
+#define P2P_PROTOCOL_DELTAS 2
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

@@ -159,6 +159,7 @@ answer_plain(const uint8_t *plain, size_t length)
 			answer("batches", line);
 			return;
 		case P2P_MSG_PACKED:
+		case P2P_MSG_DELTA:
 			answer("batches", "1 or more");
 			return;
 		case P2P_MSG_JOIN_REPLY:

@@ -167,20 +167,6 @@ test_message_renewal_gives_the_signed_state(void **unused)
 }
 
 static void
-test_message_brief_digest_keeps_the_other_entries(void **unused)
-{
-	static P2pGossip kept = {.ndigest = 2, .digest = {{{{{1}}, 1}, 10, 1}, {{{{2}}, 1}, 20, 1}}};
-	static P2pGossip reply = {.ndigest = 1, .digest = {{{{{2}}, 1}, 21, 1}}, .is_brief = true};
-
-	(void) unused;
-	p2p_digest_take(&kept, &reply);
-	assert_true(kept.ndigest == 2 && kept.digest[0].counter == 10 && kept.digest[1].counter == 21);
-	reply.is_brief = false;
-	p2p_digest_take(&kept, &reply);
-	assert_true(kept.ndigest == 1 && kept.digest[0].counter == 21);
-}
-
-static void
 test_message_state_every_change_is_refused(void **unused)
 {
 	static P2pNodeState state;
@@ -274,6 +260,7 @@ write_gossip(P2pGossip *gossip, uint32_t n, size_t size)
 	gossip->applied_seq = UINT64_MAX;
 	gossip->cannot_apply = n == 3;
 	gossip->wants_push = n != 3;
+	gossip->relays = (P2pRelays) ((n + 1) % 3);
 	for (uint32_t i = 0; i < n && i < P2P_MAX_MEMBERS; i++)
 	{
 		P2pGossipSuspicion *suspicion = &gossip->suspicions[i];
@@ -321,6 +308,7 @@ test_message_gossip_round_trips_within_its_size(void **unused)
 
 		assert_true(w.length <= p2p_gossip_size(&gossip));
 		assert_int_equal(p2p_get_gossip(&r, &found), P2P_OK);
+		assert_int_equal(found.relays, gossip.relays);
 		assert_true(found.clock == -77);
 		assert_true(found.awaits_stored_ms == 3 && found.awaits_applied_ms == 4 &&
 					found.awaits_state_ms == 5);
@@ -765,6 +753,7 @@ read_message(const uint8_t *bytes, size_t length, void *context)
 		case P2P_MSG_VOTE:
 		case P2P_MSG_PUSH:
 		case P2P_MSG_PACKED:
+		case P2P_MSG_DELTA:
 			break; /* contrib/fuzz */
 		case P2P_MSG_REJOIN:
 			break; /* a number and a hash */
@@ -877,7 +866,6 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_message_state_round_trips_and_verifies),
 		cmocka_unit_test(test_message_renewal_gives_the_signed_state),
-		cmocka_unit_test(test_message_brief_digest_keeps_the_other_entries),
 		cmocka_unit_test(test_message_state_every_change_is_refused),
 		cmocka_unit_test(test_message_state_of_another_group_or_key_is_refused),
 		cmocka_unit_test(test_message_state_of_an_unknown_version_or_phase_is_told_apart),

@@ -103,7 +103,8 @@ sub stat_fields
 	return split ' ', $line =~ s/^.*\) //r;
 }
 
-# Connections of processes: "pid local peer" → [sent, received]. A process sees its own user's.
+# Connections of processes: "pid local peer" → [sent, received, packets received]. A process sees its
+# own user's.
 sub sockets
 {
 	my %found;
@@ -114,7 +115,8 @@ sub sockets
 		my ($pid) = $line =~ /pid=(\d+)/ or next;
 		my ($sent) = $line =~ /bytes_acked:(\d+)/;
 		my ($received) = $line =~ /bytes_received:(\d+)/;
-		$found{"$pid $local $peer"} = [ $sent // 0, $received // 0 ];
+		my ($packets) = $line =~ /\bsegs_in:(\d+)/;
+		$found{"$pid $local $peer"} = [ $sent // 0, $received // 0, $packets // 0 ];
 	}
 	close $ss;
 	return \%found;
@@ -261,17 +263,17 @@ sub wal { return $_[0]{ $_[1] }{wal} }
 sub stored { return $_[0]{ $_[1] }{stored} }
 sub peak { return $_[0]{ $_[1] }{peak} }
 
-# (sent, received) of the processes of one cluster.
+# (sent, received, packets received) of the processes of one cluster.
 sub wire_of
 {
 	my ($self, $name) = @_;
-	my @bytes = (0, 0);
+	my @bytes = (0, 0, 0);
 
 	while (my ($key, $now) = each %{ $self->{wire_last} })
 	{
 		my ($pid) = split ' ', $key;
 		next unless exists $self->{$name}{role}{$pid};
-		$bytes[$_] += $now->[$_] - ($self->{wire_first}{$key} // [ 0, 0 ])->[$_] foreach 0, 1;
+		$bytes[$_] += $now->[$_] - ($self->{wire_first}{$key} // [ 0, 0, 0 ])->[$_] foreach 0 .. 2;
 	}
 	return @bytes;
 }

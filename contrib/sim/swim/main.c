@@ -4,8 +4,9 @@
  *
  * usage: swim [nodes=N] [loss=P] [seed=N] [hours=N] [trace]
  *		  swim plants
+ *		  swim bytes
  *
- * Three checks:
+ * Four checks:
  *
  *	  life		nobody takes a living node for dead, although messages are lost, some links are
  *				broken, and one node in ten stalls again and again; hours: of nodes, not of the
@@ -14,12 +15,15 @@
  *				large groups
  *	  news		news reaches everybody within 7 intervals (99 % of the news), or 11 if messages are
  *				lost or 30 % of the nodes have just died, and hardly any node gets it twice
+ *	  traffic	at one row a second, gossip stays within its budget in a mesh and at a spoke, grows
+ *				in proportion to the group, and is prompt for a member that waits
  *
  * By default these are groups of 20, 5 or 8, and 10,000 nodes, and a tenth of the messages is lost
- * during the first check. With nodes=N, all groups have N nodes. loss=0.3 loses 30 % of the
- * messages everywhere.
+ * during the first check. With nodes=N, all groups have N nodes, and traffic is left out. loss=0.3
+ * loses 30 % of the messages in the first three checks.
  *
- * With `plants`, one rule of the algorithm is left out at a time, and the harm must show.
+ * With `plants`, one rule of the algorithm is left out at a time, and the harm must show. `bytes`
+ * prints a table for contrib/bench/SCALE.md.
  *
  * Exit status: 0 if everything is right, 1 if not.
  */
@@ -27,11 +31,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "p2p_types.h"
+#include "p2p_spread.h"
 
 #include "group.h"
 #include "news.h"
 #include "random.h"
+#include "traffic.h"
+
+#define LENGTH(array) (sizeof(array) / sizeof((array)[0]))
 
 #define HOUR 3600
 /* One run of a group lasts this many seconds. */
@@ -48,6 +55,10 @@
 #define ROUNDS 7.0
 #define ROUNDS_WITH_LOSS 11.0 /* also of nodes */
 #define PAYLOADS 1.05
+/* Bytes a second. The rows and the empty replies to PULL need the rest of 25 kB and of 15 kB. */
+#define MESH_OF_24 20000
+#define SPOKE_OF_50 13500
+#define COPIES 1.25
 
 typedef struct Options
 {
@@ -182,6 +193,43 @@ check_news(const Options *options, int loss, int dead)
 				  "news", result);
 }
 
+static bool
+check_mesh_traffic(const Options *options)
+{
+	NodeTraffic small = traffic_run(&(Load) {SHAPE_MESH, 12, 1, false, options->seed}).other;
+	NodeTraffic large = traffic_run(&(Load) {SHAPE_MESH, 24, 1, false, options->seed}).other;
+	char result[200];
+
+	snprintf(
+		result, sizeof(result),
+		"a mesh node gets %.1f kB/s of 12 and %.1f of 24, each state %.2f times, within %.2f s",
+		small.received / 1000, large.received / 1000, large.copies, (double) large.delay_us / 1e6);
+	return report(large.received <= MESH_OF_24 &&
+					  large.received / 23 <= 1.1 * small.received / 11 && large.copies <= COPIES &&
+					  large.delay_us <= 2 * P2P_SPREAD_DELAY_US,
+				  "traffic", result);
+}
+
+/* States reach the spoke that waits without a pause at the hubs. The other spokes ask for them. */
+static bool
+check_spoke_traffic(const Options *options)
+{
+	NodeTraffic spoke = traffic_run(&(Load) {SHAPE_SPOKES, 50, 1, false, options->seed}).other;
+	Traffic waiting = traffic_run(&(Load) {SHAPE_SPOKES, 12, 1, true, options->seed});
+	char result[200];
+
+	snprintf(result, sizeof(result),
+			 "a spoke of 50 gets %.1f kB/s, each state %.2f times, within %.2f s; if one of 12 "
+			 "waits, it gets them within %.2f s, and the others %.2f times",
+			 spoke.received / 1000, spoke.copies, (double) spoke.delay_us / 1e6,
+			 (double) waiting.last.delay_us / 1e6, waiting.other.copies);
+	return report(spoke.received <= SPOKE_OF_50 && spoke.copies <= COPIES &&
+					  spoke.delay_us <= 6 * P2P_SPREAD_DELAY_US &&
+					  waiting.last.delay_us <= 3 * P2P_SPREAD_DELAY_US &&
+					  waiting.other.copies <= COPIES,
+				  "traffic", result);
+}
+
 /*
  * Leave out one rule after the other. Each must cause a false or late death, or more false
  * suspicions.
@@ -213,6 +261,44 @@ check_plants(Options options)
 	return right;
 }
 
+/* Print what gossip costs, as a table in Markdown. */
+static void
+bytes_print(void)
+{
+	static const int sizes[] = {6, 12, 24, 50};
+	static const int rows[] = {0, 1, 1000};
+	static const struct
+	{
+		const char *name;
+		Shape shape;
+		bool is_hub;
+	} lines[] = {{"mesh", SHAPE_MESH, false},
+				 {"hub", SHAPE_SPOKES, true},
+				 {"spoke", SHAPE_SPOKES, false},
+				 {"ring", SHAPE_RING, false}};
+
+	printf("| nodes | node | idle, in | out | 1 row/s, in | out | 1000 rows/s, in | out | copies | "
+		   "delay, s |\n| ---: | --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |\n");
+	for (size_t size = 0; size < LENGTH(sizes); size++)
+	{
+		for (size_t line = 0; line < LENGTH(lines); line++)
+		{
+			NodeTraffic seen;
+
+			printf("| %d | %s |", sizes[size], lines[line].name);
+			for (size_t i = 0; i < LENGTH(rows); i++)
+			{
+				Traffic all =
+					traffic_run(&(Load) {lines[line].shape, sizes[size], rows[i], false, 1});
+
+				seen = lines[line].is_hub ? all.hub : all.other;
+				printf(" %.1f | %.1f |", seen.received / 1000, seen.sent / 1000);
+			}
+			printf(" %.2f | %.1f |\n", seen.copies, (double) seen.delay_us / 1e6);
+		}
+	}
+}
+
 static Options
 read_options(int argc, char **argv)
 {
@@ -235,7 +321,8 @@ read_options(int argc, char **argv)
 			options.trace = true;
 		else
 		{
-			fprintf(stderr, "usage: swim [nodes=N] [loss=P] [seed=N] [hours=N] [trace] | plants\n");
+			fprintf(stderr,
+					"usage: swim [nodes=N] [loss=P] [seed=N] [hours=N] [trace] | plants | bytes\n");
 			exit(2);
 		}
 	}
@@ -256,6 +343,11 @@ main(int argc, char **argv)
 
 	if (argc == 2 && strcmp(argv[1], "plants") == 0)
 		return check_plants((Options) {.loss = -1, .seed = 1, .hours = 20}) ? 0 : 1;
+	if (argc == 2 && strcmp(argv[1], "bytes") == 0)
+	{
+		bytes_print();
+		return 0;
+	}
 	options = read_options(argc, argv);
 	if (options.nodes <= P2P_MAX_MEMBERS)
 	{
@@ -263,6 +355,11 @@ main(int argc, char **argv)
 		right &= check_death(&options, options.nodes != 0 ? options.nodes : 5, 1);
 		if (options.nodes == 0)
 			right &= check_death(&options, 8, 2);
+	}
+	if (options.nodes == 0)
+	{
+		right &= check_mesh_traffic(&options);
+		right &= check_spoke_traffic(&options);
 	}
 	if (options.loss < 0)
 	{

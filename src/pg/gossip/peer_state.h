@@ -1,6 +1,7 @@
 /*
  * peer_state.h
- *	  What the gossip worker remembers of each peer. Shared by peers.c, replies.c and push.c.
+ *	  What the gossip worker remembers of each peer. Shared by peers.c, replies.c, spread.c and
+ *	  push.c.
  */
 #ifndef RP_GOSSIP_PEER_STATE_H
 #define RP_GOSSIP_PEER_STATE_H
@@ -14,6 +15,7 @@
 #include "spokes/spoke_end.h"
 
 #include "p2p_pace.h"
+#include "p2p_spread.h"
 
 /* Whether this node pushes its batches to a member (push.c). */
 typedef enum RpPushing
@@ -36,10 +38,8 @@ typedef struct RpPeer
 	RpTunnel *tunnel;    /* to a hub; else NULL */
 	pid_t tunnel_pid;    /* of a spoke: RpContact.tunnel_pid, as last seen */
 	bool heard;          /* the control link has had a valid answer */
-	int64 gossip_due_us; /* monotonic; PG_INT64_MAX = no exchange is due */
+	int64 gossip_due_us; /* monotonic; PG_INT64_MAX = no full exchange is due */
 	int64 awaited_us;    /* when it was last asked to hurry with acknowledgements */
-	int64 states_due_us; /* 0 = the peer lacks no state */
-	bool lacks;          /* its last answer shows that it lacks a state */
 	int64 poll_due_us;
 	int64 full_us;          /* when it last had a backlog for this node */
 	int64 sending_us;       /* when the first of its consecutive full replies arrived */
@@ -48,7 +48,7 @@ typedef struct RpPeer
 	bool is_trickling;      /* most of its last batches had one transaction */
 	P2pPace pace;           /* for the PULLs */
 	TimestampTz sent_clock; /* own clock when the last GOSSIP was sent */
-	P2pGossip *theirs;      /* its last digest; states are not kept here */
+	P2pPartner *partner;    /* which states it has, and when it gets the next ones */
 	RpPeerEvents events;
 	int control_number; /* in the current round of the link set */
 	int poll_number;

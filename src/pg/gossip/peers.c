@@ -3,10 +3,10 @@
  *	  The gossip worker's links, two to each member, and the requests on them.
  *
  * On the control link GOSSIP is sent whenever the failure detector chooses the peer
- * (membership/detector.h), soon after the state of this node has changed, and soon after an answer
- * which shows that the peer lacks a state. On the poll link, a PULL is always waiting at the peer.
- * It would delay any other message, which is why there are two links. A member counts as reachable,
- * and is asked for batches, only after a valid answer on its control link.
+ * (membership/detector.h), and when there are states to send or to ask for (spread.c). On the poll
+ *link, a PULL is always waiting at the peer. It would delay any other message, which is why there
+ *are two links. A member counts as reachable, and is asked for batches, only after a valid answer
+ *on its control link.
  *
  *	  control:  open -> GOSSIP -> reply: heard -> ... -> fails: not heard
  *	  poll:     (heard) open -> (the plan wants something) PULL -> reply, reply ... -> PULL ...
@@ -32,6 +32,7 @@
 #include "gossip/push.h"
 #include "gossip/replies.h"
 #include "gossip/restored_watch.h"
+#include "gossip/spread.h"
 #include "link/link.h"
 #include "link/link_set.h"
 #include "membership/clones.h"
@@ -41,7 +42,6 @@
 #include "node/progress/acks.h"
 #include "node/progress/contacts.h"
 #include "node/progress/sync_state.h"
-#include "node/subjects/schema_state.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 
@@ -83,7 +83,6 @@ static void poll_link_continue(RpPeers *peers, int slot, bool ready);
 static void control_failed(RpPeers *peers, int slot, const char *why);
 static void exchanges_schedule(RpPeers *peers);
 static void note_unreachable(RpPeers *peers, int slot);
-static bool states_are_urgent(RpNode *node);
 static void send_gossip(RpPeers *peers, int slot);
 static void send_pull(RpPeers *peers, int slot);
 static void peers_renew_plan(RpPeers *peers);
@@ -175,7 +174,7 @@ open_peer(RpPeers *peers, int slot, const RpPeer *wanted)
 	peer->is_hub = wanted->is_hub;
 	if (peer->is_hub)
 		peer->tunnel = rp_tunnel_make(peers->node, &target, peer->name);
-	peer->theirs = palloc0(sizeof(P2pGossip));
+	peer->partner = palloc0(sizeof(P2pPartner));
 	MemoryContextSwitchTo(old);
 }
 
@@ -189,7 +188,7 @@ close_peer(RpPeers *peers, int slot)
 	rp_link_free(peer->poll);
 	if (peer->tunnel != NULL)
 		rp_tunnel_free(peer->tunnel);
-	pfree(peer->theirs);
+	pfree(peer->partner);
 	memset(peer, 0, sizeof(*peer));
 	rp_link_status_down(peers->node, slot, false);
 	rp_linkset_forget(peers->set);
@@ -309,8 +308,8 @@ next_timeout(RpPeers *peers, long timeout_ms)
 		if (peer->control->state == RP_LINK_READY)
 		{
 			until = Min(until, peer->gossip_due_us);
-			if (peer->states_due_us != 0)
-				until = Min(until, peer->states_due_us);
+			if (peer->partner->due_us != 0)
+				until = Min(until, peer->partner->due_us);
 		}
 		if (peer->poll->state == RP_LINK_READY && peer->poll_due_us > now)
 			until = Min(until, peer->poll_due_us);
@@ -408,9 +407,8 @@ control_failed(RpPeers *peers, int slot, const char *why)
 	rp_peer_error_record(peers->node, slot, why);
 	note_unreachable(peers, slot);
 	peer->heard = false;
-	peer->states_due_us = 0;
 	peer->pushing = RP_PUSH_NONE;
-	peer->theirs->ndigest = 0;
+	memset(peer->partner, 0, sizeof(P2pPartner));
 	rp_link_status_down(peers->node, slot, true);
 	peers->plan_due = true;
 }
@@ -426,6 +424,9 @@ rp_peers_send_due(RpPeers *peers, bool states_changed)
 
 	exchanges_schedule(peers);
 	peers->due_us = Min(peers->due_us, flow_due_us);
+	rp_spread_ask(peers, now);
+	if (states_changed)
+		rp_spread_plan(peers, now);
 	if (peers->plan_due || states_changed || rp_pull_plan_is_stale(peers->pull))
 		peers_renew_plan(peers);
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS; slot++)
@@ -437,16 +438,14 @@ rp_peers_send_due(RpPeers *peers, bool states_changed)
 		/* The other link has failed, and nothing would show that this one is dead, too. */
 		if (!peer->heard && peer->poll->state == RP_LINK_READY)
 			rp_link_fail(peer->poll, "no contact");
-		if (states_changed && peer->heard)
-			rp_states_plan(peers, slot, now, !states_are_urgent(peers->node));
 		if (rp_slots_has(&asked, slot) ||
 			(peer->heard && rp_peer_events_are_urgent(peers->node, &peer->events)))
-			peer->states_due_us = now;
+			p2p_spread_schedule(peer->partner, now);
 		if (awaited && now - peer->awaited_us >= RP_ACKS_REPEAT_US)
 			peer->gossip_due_us = now;
 		if (peer->control->state == RP_LINK_READY &&
 			(now >= peer->gossip_due_us ||
-			 (peer->states_due_us != 0 && now >= peer->states_due_us)))
+			 (peer->partner->due_us != 0 && now >= peer->partner->due_us)))
 			send_gossip(peers, slot);
 		if (peer->poll->state == RP_LINK_READY && peer->heard && now >= peer->poll_due_us)
 			send_pull(peers, slot);
@@ -508,33 +507,15 @@ peers_renew_plan(RpPeers *peers)
 	rp_pull_plan(peers->pull, reachable);
 }
 
-/*
- * Return whether the states of others are sent to members that may have them already. Each member
- * sends its own state to all that it can reach. The remaining members get it from a third member,
- * in their next regular exchange. If a client waits for states or votes, that is too late.
- */
-static bool
-states_are_urgent(RpNode *node)
-{
-	return rp_acks_wanted(node, RP_ACK_STATE) || rp_acks_awaited(node, RP_ACK_STATE) ||
-		   pg_atomic_read_u32(&node->schema->is_urgent) != 0;
-}
-
 /* Send GOSSIP: our clock, a digest of the states known here, and the states that the peer lacks. */
 static void
 send_gossip(RpPeers *peers, int slot)
 {
 	RpPeer *peer = &peers->peers[slot];
 	P2pGossip *gossip = palloc0(sizeof(P2pGossip));
-	bool own_only = !peer->lacks && !states_are_urgent(peers->node);
-	bool is_scheduled = peer->gossip_due_us != PG_INT64_MAX;
 	StringInfoData request;
 
-	rp_states_fill_newer(peers->node, peer->theirs, own_only ? RP_SELF : RP_ALL_STATES, gossip);
-	gossip->is_brief =
-		own_only && !is_scheduled && gossip->nstates == 0 && !rp_detector_needs_relays(peers->node);
-	rp_states_digest(peers->node, RP_SELF, gossip);
-	peer->lacks = false;
+	rp_spread_request(peers, slot, gossip);
 	rp_suspicions_fill(peers->node, gossip);
 	rp_peer_events_fill(peers->node, &peer->events, gossip);
 	peer->sent_clock = GetCurrentTimestamp();
@@ -554,7 +535,6 @@ send_gossip(RpPeers *peers, int slot)
 	}
 	initStringInfo(&request);
 	rp_states_write(&request, P2P_MSG_GOSSIP, gossip);
-	peer->states_due_us = 0;
 	peer->gossip_due_us = PG_INT64_MAX;
 	rp_link_send(peer->control, request.data, request.len, (int64) rp_connect_timeout_s * 1000);
 }

@@ -16,6 +16,7 @@
 #include "gossip/link_status.h"
 #include "gossip/peer_state.h"
 #include "gossip/replies.h"
+#include "gossip/spread.h"
 #include "membership/clones.h"
 #include "membership/detector.h"
 #include "membership/member_states.h"
@@ -27,8 +28,6 @@
 
 #include "p2p_relay.h"
 
-/* States that a peer lacks are sent after this delay, so that several share a message. */
-#define STATES_DELAY_US 100000
 /* After an empty answer that came too early, the next PULL waits this long. */
 #define EMPTY_DELAY_US 200000
 /*
@@ -139,11 +138,10 @@ gossip_reply_merge(RpPeers *peers, int slot, const P2pGossip *gossip)
 	(void) rp_suspicions_receive(peers->node, &peer->origin.id, gossip);
 
 	rp_flow_hear(slot, gossip);
-	p2p_digest_take(peer->theirs, gossip);
-	peer->lacks = rp_states_any_newer(peers->node, peer->theirs, gossip->is_brief);
+	rp_spread_replied(peers, slot, gossip);
 	rp_peer_events_confirm(peers->node, &peer->events, gossip);
-	peer->states_due_us = peer->events.lacks ? now + STATES_DELAY_US : 0;
-	rp_states_plan(peers, slot, now, gossip->is_brief);
+	if (peer->events.lacks)
+		p2p_spread_schedule(peer->partner, now + P2P_SPREAD_DELAY_US);
 	if (!peer->heard)
 		peers->plan_due = true;
 	peer->heard = true;
@@ -152,21 +150,6 @@ gossip_reply_merge(RpPeers *peers, int slot, const P2pGossip *gossip)
 	else if (peer->pushing == RP_PUSH_NONE)
 		peer->pushing = RP_PUSH_ASKED;
 	rp_link_status_answered(peers->node, slot, peer->control, peer->sent_clock, gossip->clock);
-}
-
-void
-rp_states_plan(RpPeers *peers, int slot, int64 now, bool own_only)
-{
-	RpPeer *peer = &peers->peers[slot];
-	int64 delay_us = STATES_DELAY_US;
-
-	if (rp_acks_wanted(peers->node, RP_ACK_STATE) &&
-		rp_states_any_newer(peers->node, peer->theirs, true))
-		delay_us = 0;
-	else if (!rp_states_any_newer(peers->node, peer->theirs, own_only))
-		return;
-	if (peer->states_due_us == 0 || peer->states_due_us > now + delay_us)
-		peer->states_due_us = now + delay_us;
 }
 
 int64

@@ -17,11 +17,6 @@ bool rp_control_reply_handle(RpPeers *peers, int slot);
 /* Handle the reply to PULL that the poll link has received, and plan the next PULL. */
 void rp_poll_reply_handle(RpPeers *peers, int slot);
 /*
- * Send GOSSIP soon if the peer lacks a state; own_only: that of this node. If members wait for the
- * state of this node, it is sent at once. `now` is monotonic, in microseconds.
- */
-void rp_states_plan(RpPeers *peers, int slot, int64 now, bool own_only);
-/*
  * Charge a message of this length to replp2p.remote_bandwidth, and return the time until which the
  * peer must pause; 0 = no limit. All links to other locations share the limit.
  */

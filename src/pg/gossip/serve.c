@@ -3,7 +3,7 @@
  *	  Answers to GOSSIP and PULL.
  *
  * GOSSIP. The backend stores the states that the peer sends. It answers with this node's clock, a
- * digest of all states known here, and the states that are newer than in the peer's digest.
+ * digest of the states known here, and the states that the peer lacks (core/p2p_spread.c).
  *
  * PULL. The peer requests batches of some origins. The backend sends them with the same bytes as in
  * the change logs here. The backend does so for all origins, so every member can be a relay. It
@@ -111,6 +111,7 @@ typedef struct Polling
 	int number;
 } Polling;
 
+static void relays_await(RpNode *node, int peer, uint32 awaits_ms);
 static int wants_prepare(RpNode *node, P2pPull *pull, ServedWant *wants);
 static ServedLog *served_log_open(const P2pOrigin *origin);
 static void fetch_note(const ServedWant *wants, int n, int64 reply_us);
@@ -135,6 +136,7 @@ rp_serve_gossip(RpNode *node, int peer, const P2pGossip *gossip, StringInfo repl
 	P2pGossip *answer = palloc0(sizeof(P2pGossip));
 	bool any_newer = rp_renewals_hear(node, gossip);
 	bool valid = true;
+	P2pHeld held;
 
 	for (uint32 i = 0; i < gossip->nstates && valid; i++)
 	{
@@ -145,6 +147,8 @@ rp_serve_gossip(RpNode *node, int peer, const P2pGossip *gossip, StringInfo repl
 	}
 	if (any_newer)
 		rp_worker_wake(node, RP_WORKER_GOSSIP);
+	if (gossip->awaits_state_ms != 0 && gossip->relays != P2P_RELAYS_NONE)
+		relays_await(node, peer, gossip->awaits_state_ms);
 	rp_acks_want(node, RP_ACK_STORED, gossip->awaits_stored_ms);
 	rp_acks_want(node, RP_ACK_APPLIED, gossip->awaits_applied_ms);
 	rp_acks_want(node, RP_ACK_STATE, gossip->awaits_state_ms);
@@ -158,15 +162,27 @@ rp_serve_gossip(RpNode *node, int peer, const P2pGossip *gossip, StringInfo repl
 	if (MyProcPort->remote_host != NULL)
 		rp_clone_locate(node, &rp_peer_session.peer_id, gossip, MyProcPort->remote_host);
 
-	answer->is_brief = gossip->is_brief && !rp_detector_needs_relays(node);
-	rp_states_digest(node, peer, answer);
-	rp_states_fill_newer(node, gossip, gossip->is_brief ? peer : RP_ALL_STATES, answer);
+	answer->relays = rp_detector_relays(node, peer, rp_peer_session.protocol);
+	rp_states_hold(node, &held);
+	p2p_spread_answer(&held, &node->members[peer].origin, gossip, answer);
+	rp_states_release(node, answer);
 	rp_suspicions_fill(node, answer);
 	rp_flow_answer(node, peer, answer);
 	answer->wants_push = node->contacts->members[peer].wants_push;
 	answer->clock = GetCurrentTimestamp();
 	rp_states_write(reply, P2P_MSG_GOSSIP_REPLY, answer);
 	return P2P_OK;
+}
+
+/* Let the gossip worker forward the states of other members to the peer, for some time. */
+static void
+relays_await(RpNode *node, int peer, uint32 awaits_ms)
+{
+	int64 until_us = rp_monotonic_us() + Min(awaits_ms, RP_ACKS_HURRY_MS) * INT64CONST(1000);
+
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	node->contacts->members[peer].awaits_relays_us = until_us;
+	LWLockRelease(&node->contacts->lock);
 }
 
 /* Answer PULL of the member in slot `peer`. */

@@ -1,10 +1,12 @@
 /*
  * packing.c
- *	  Compresses the messages of a session that carry small batches.
+ *	  Compresses the messages of a session that carry small batches or gossip.
  *
- * Such a message is sent as PACKED: the kind, then an LZ4 block that refers to the dictionary of
+ * Small batches are sent as PACKED: the kind, then an LZ4 block that refers to the dictionary of
  * its direction (core/p2p_dictionary.h). A larger message is sent as it is. Its batches are
  * compressed already, and repeat little.
+ *
+ * Gossip is sent as DELTA (core/p2p_delta.c). A server does so only if its client does.
  *
  * Called by link.c on the client, and by session.c on the server.
  */
@@ -28,6 +30,10 @@ rp_packing_begin(RpPacking *packing, MemoryContext memory)
 		pfree(packing->sent);
 	if (packing->received != NULL)
 		pfree(packing->received);
+	if (packing->gossip_sent != NULL)
+		pfree(packing->gossip_sent);
+	if (packing->gossip_received != NULL)
+		pfree(packing->gossip_received);
 	*packing = (RpPacking) {memory};
 }
 
@@ -49,6 +55,43 @@ reader_memory(void)
 	return memory;
 }
 
+static P2pDeltaBases *
+bases_of(const RpPacking *packing, P2pDeltaBases **bases)
+{
+	if (*bases == NULL)
+	{
+		*bases = MemoryContextAlloc(packing->memory, sizeof(P2pDeltaBases));
+		p2p_delta_begin(*bases);
+	}
+	return *bases;
+}
+
+static P2pBlock
+gossip_pack(RpPacking *packing, const uint8 *message, size_t length)
+{
+	P2pWriter w;
+
+	p2p_writer_init(&w, palloc(p2p_delta_size(length)), p2p_delta_size(length));
+	p2p_put_delta(&w, bases_of(packing, &packing->gossip_sent), message, length);
+	Assert(!w.overflow);
+	return (P2pBlock) {w.data, w.length};
+}
+
+static bool
+gossip_unpack(RpPacking *packing, P2pBlock *message)
+{
+	P2pDeltaBases *bases = bases_of(packing, &packing->gossip_received);
+	P2pReader r;
+	size_t length;
+	uint8 *plain;
+
+	p2p_reader_init(&r, message->bytes + 1, message->length - 1);
+	length = p2p_get_delta_length(&r);
+	plain = palloc(length);
+	*message = (P2pBlock) {plain, length};
+	return p2p_get_delta(&r, bases, plain, length) == P2P_OK;
+}
+
 P2pBlock
 rp_pack(RpPacking *packing, const P2pSession *session, const void *message, size_t length)
 {
@@ -58,6 +101,10 @@ rp_pack(RpPacking *packing, const P2pSession *session, const void *message, size
 	P2pDictionary *dictionary;
 	int size;
 
+	if (session->protocol >= P2P_PROTOCOL_DELTAS && length > 0 &&
+		(bytes[0] == P2P_MSG_GOSSIP ||
+		 (bytes[0] == P2P_MSG_GOSSIP_REPLY && packing->gossip_received != NULL)))
+		return gossip_pack(packing, bytes, length);
 	if (session->protocol < P2P_PROTOCOL_PACKING || length < P2P_BATCH_FIXED_SIZE ||
 		length > MAX_LENGTH || (bytes[0] != P2P_MSG_PULL_REPLY && bytes[0] != P2P_MSG_PUSH))
 		return (P2pBlock) {message, length};
@@ -79,6 +126,8 @@ rp_unpack(RpPacking *packing, P2pBlock *message)
 	P2pDictionary *dictionary;
 	int length;
 
+	if (message->bytes[0] == P2P_MSG_DELTA)
+		return gossip_unpack(packing, message);
 	if (message->bytes[0] != P2P_MSG_PACKED)
 		return true;
 	dictionary = dictionary_of(packing, &packing->received);

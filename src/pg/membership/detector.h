@@ -47,9 +47,11 @@ bool rp_detector_has_died(RpNode *node, int slot);
 bool rp_detector_is_suspected(RpNode *node);
 /*
  * Return whether this node has no link to a member that may be alive. It then gets that member's
- * states from others, which need its whole digest for that.
+ * states from others.
  */
 bool rp_detector_needs_relays(RpNode *node);
+/* Return P2pGossip.relays for a message to the member in slot, in a session of this version. */
+P2pRelays rp_detector_relays(RpNode *node, int slot, uint8 protocol);
 
 /*
  * Fill gossip->suspicions, for an outgoing message, with the members that are suspected to be down.

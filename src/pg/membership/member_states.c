@@ -62,7 +62,6 @@ static void ack_limit(RpNode *node, P2pVector *ack);
 static bool acks_count(RpNode *node, const P2pIncarnation *incarnation);
 static bool copy_is_covered(RpNode *node);
 static uint64 counter_of(RpNode *node, int slot);
-static uint64 counter_in(const P2pGossip *gossip, const P2pOrigin *origin, uint64 incarnation);
 static void self_hear(RpNode *node, const P2pNodeState *state);
 static void keep_state(RpNode *node, int slot, const P2pNodeState *state);
 
@@ -500,83 +499,36 @@ state_travels(const RpNode *node, int slot)
 }
 
 void
-rp_states_digest(RpNode *node, int client, P2pGossip *gossip)
+rp_states_hold(RpNode *node, P2pHeld *held)
 {
-	gossip->ndigest = 0;
 	LWLockAcquire(&node->lock, LW_SHARED);
-	for (int i = 0; i < node->nmembers; i++)
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	held->self = node->members[RP_SELF].origin;
+	held->n = 0;
+	for (int slot = 0; slot < node->nmembers; slot++)
 	{
-		if (state_travels(node, i) && (!gossip->is_brief || i == client))
-		{
-			P2pDigestEntry *entry = &gossip->digest[gossip->ndigest++];
+		const RpMember *member = &node->members[slot];
 
-			entry->node = node->members[i].origin;
-			entry->counter = counter_of(node, i);
-			entry->incarnation = node->members[i].incarnation.id;
-		}
+		if (state_travels(node, slot))
+			held->states[held->n++] =
+				(P2pHeldState) {{member->origin, node->contacts->members[slot].heard_counter,
+								 member->incarnation.id},
+								&member->renewal,
+								{member->state_bytes, member->state_length}};
 	}
-	LWLockRelease(&node->lock);
+	LWLockRelease(&node->contacts->lock);
 }
 
 void
-rp_states_fill_newer(RpNode *node, const P2pGossip *theirs, int only, P2pGossip *gossip)
+rp_states_release(RpNode *node, P2pGossip *gossip)
 {
-	gossip->nrenewals = 0;
-	gossip->nstates = 0;
-	LWLockAcquire(&node->lock, LW_SHARED);
-	for (int i = 0; i < node->nmembers; i++)
+	if (gossip != NULL)
 	{
-		RpMember *member = &node->members[i];
-		uint64 known;
-
-		if ((only != RP_ALL_STATES && i != only) || !state_travels(node, i))
-			continue;
-		known = counter_in(theirs, &member->origin, member->incarnation.id);
-		if (counter_of(node, i) <= known)
-			continue;
-		if (p2p_renewal_suffices(&member->renewal, known))
-			gossip->renewals[gossip->nrenewals++] = member->renewal;
-		else
-		{
-			P2pBlock *block = &gossip->states[gossip->nstates++];
-			uint8 *copy = palloc(member->state_length);
-
-			memcpy(copy, member->state_bytes, member->state_length);
-			block->bytes = copy;
-			block->length = member->state_length;
-		}
+		for (P2pBlock *state = gossip->states; state < gossip->states + gossip->nstates; state++)
+			state->bytes = memcpy(palloc(state->length), state->bytes, state->length);
+		rp_clones_pass_on(node, gossip);
 	}
-	rp_clones_pass_on(node, gossip);
 	LWLockRelease(&node->lock);
-}
-
-bool
-rp_states_any_newer(RpNode *node, const P2pGossip *theirs, bool own_only)
-{
-	bool any = false;
-
-	LWLockAcquire(&node->lock, LW_SHARED);
-	for (int i = 0; i < (own_only ? RP_SELF + 1 : node->nmembers) && !any; i++)
-		any = state_travels(node, i) &&
-			  counter_of(node, i) > counter_in(theirs, &node->members[i].origin, 0);
-	LWLockRelease(&node->lock);
-	return any;
-}
-
-/*
- * Return a node's counter in a digest, or 0 if the digest does not contain it, or has it with a
- * different incarnation (0 = any).
- */
-static uint64
-counter_in(const P2pGossip *gossip, const P2pOrigin *origin, uint64 incarnation)
-{
-	for (uint32 i = 0; i < gossip->ndigest; i++)
-	{
-		if (p2p_origin_equal(&gossip->digest[i].node, origin) &&
-			(incarnation == 0 || gossip->digest[i].incarnation == incarnation))
-			return gossip->digest[i].counter;
-	}
-	return 0;
 }
 
 void

@@ -14,7 +14,7 @@
 #include "node/identity.h"
 #include "node/shmem.h"
 
-#include "p2p_message.h"
+#include "p2p_spread.h"
 
 /*
  * Verify the signed state of a member, received from any peer, and store it if it is newer than the
@@ -53,24 +53,15 @@ void rp_acks_finish(RpNode *node, P2pAcks *acks);
 bool rp_acks_hear(RpNode *node, int slot, const P2pAcks *acks);
 
 /*
- * Fill gossip->digest with the counter of each member's newest known state. From the digest, a peer
- * can tell which states this node lacks. In a brief message, it covers only the member in slot
- * `client`.
+ * Describe the states that this node passes on, for core/p2p_spread.h. *held points into shared
+ * memory, so RpNode.lock is held until rp_states_release().
  */
-void rp_states_digest(RpNode *node, int client, P2pGossip *gossip);
+void rp_states_hold(RpNode *node, P2pHeld *held);
 /*
- * Fill gossip->states with palloc'd copies of the signed states that a peer lacks, according to the
- * digest in its message `theirs`. Where a renewal is enough, add that instead. Consider only the
- * member in slot `only`, unless that is RP_ALL_STATES. The states of running clones are always
- * added.
+ * Release the lock. If a message was filled from the held states, first give it palloc'd copies of
+ * them, and add the states of running clones. Otherwise gossip is NULL.
  */
-void rp_states_fill_newer(RpNode *node, const P2pGossip *theirs, int only, P2pGossip *gossip);
-#define RP_ALL_STATES (-1)
-/*
- * Return whether a peer lacks a signed state that this node has, according to the digest in its
- * message `theirs`. If own_only is true, consider only this node's own state.
- */
-bool rp_states_any_newer(RpNode *node, const P2pGossip *theirs, bool own_only);
+void rp_states_release(RpNode *node, P2pGossip *gossip);
 /* Append an encoded GOSSIP or GOSSIP_REPLY message to out. */
 void rp_states_write(StringInfo out, P2pMessageKind kind, const P2pGossip *gossip);
 

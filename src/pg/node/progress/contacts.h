@@ -58,6 +58,8 @@ typedef struct RpContact
 	char fault[RP_ERROR_TEXT_SIZE]; /* the member's last protocol violation */
 	TimestampTz fault_at;           /* 0 = never */
 
+	int64 awaits_relays_us; /* until when it waits for states that it gets only through others */
+
 	/* For gossip/push.c. Both are also read without the lock. */
 	bool wants_push;   /* writer: gossip, without the lock */
 	dsm_handle parcel; /* what the member has pushed; a backend sets it, and gossip clears it */
