@@ -219,7 +219,7 @@ typedef struct P2pGossipSuspicion
 typedef enum P2pRelays
 {
 	P2P_RELAYS_ALL = 0,  /* it has no link to the receiver, or the session has no way to say it */
-	P2P_RELAYS_SOME = 1, /* it has no link to some other member that may be alive */
+	P2P_RELAYS_SOME = 1, /* a link between it and some other live member is missing */
 	P2P_RELAYS_NONE = 2
 } P2pRelays;
 

@@ -41,10 +41,10 @@ typedef struct P2pUrgency
 /* What this node knows of a member to which it has a link. It begins as zeros. */
 typedef struct P2pPartner
 {
-	int64_t due_us; /* when the next request is due; 0 = the partner lacks nothing */
+	int64_t due_us;   /* when the next request is due; 0 = the partner lacks nothing */
+	P2pRelays relays; /* from its last reply */
 
 	/* Private. */
-	P2pRelays relays;    /* from its last reply */
 	bool is_asked;       /* a request is open */
 	bool lacks;          /* its last reply shows that it lacks the state of another member */
 	int64_t compared_us; /* when the last full request was sent */

@@ -385,7 +385,12 @@ exchanges_plan(Group *group, Node *node)
 
 	p2p_swim_tick(&node->swim, group->now);
 	while ((chosen = p2p_swim_next(&node->swim, group->now)) >= 0)
-		node->links[chosen]->is_full_due = true;
+	{
+		if (node->links[chosen] != NULL)
+			node->links[chosen]->is_full_due = true;
+		else
+			p2p_swim_answered(&node->swim, chosen, group->now); /* it is known to be relayed */
+	}
 	for (int i = 0; i < group->load.nodes; i++)
 	{
 		Link *link = node->links[i];
@@ -484,10 +489,11 @@ node_make(Group *group, int number)
 	for (int i = 0; i < group->load.nodes; i++)
 	{
 		node->needs_relays |= i != number && !is_linked(&group->load, number, i);
-		if (!is_linked(&group->load, number, i))
-			continue;
-		node->links[i] = allocate(sizeof(Link));
-		p2p_swim_admit(&node->swim, i, 0);
+		if (is_linked(&group->load, number, i))
+			node->links[i] = allocate(sizeof(Link));
+		/* a spoke probes only its hubs; in a ring, most probes go nowhere */
+		if (node->links[i] != NULL || group->load.shape == SHAPE_RING)
+			p2p_swim_admit(&node->swim, i, 0);
 	}
 }
 

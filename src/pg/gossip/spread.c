@@ -71,6 +71,18 @@ rp_spread_ask(RpPeers *peers, int64 now_us)
 	peers->due_us = Min(peers->due_us, due_us);
 }
 
+/* Return whether some peer may have no link to this node, on which it could deliver its states. */
+static bool
+any_peer_is_unlinked(const RpPeers *peers)
+{
+	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS; slot++)
+	{
+		if (peers->peers[slot].heard && peers->peers[slot].partner->relays == P2P_RELAYS_ALL)
+			return true;
+	}
+	return false;
+}
+
 void
 rp_spread_request(RpPeers *peers, int slot, P2pGossip *request)
 {
@@ -82,6 +94,8 @@ rp_spread_request(RpPeers *peers, int slot, P2pGossip *request)
 
 	request->is_brief = peer->gossip_due_us == PG_INT64_MAX;
 	request->relays = rp_detector_relays(node, slot, peer->control->session.protocol);
+	if (request->relays == P2P_RELAYS_NONE && urgency.is_awaited && any_peer_is_unlinked(peers))
+		request->relays = P2P_RELAYS_SOME;
 	rp_states_hold(node, &held);
 	p2p_spread_request(peer->partner, &held, urgency_for(node, slot, now_us, &urgency), now_us,
 					   request);
