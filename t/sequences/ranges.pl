@@ -183,6 +183,8 @@ command_ok([ 'pg_dump', '-t', 'pooled*', '-f', $dump, $g->node('c')->connstr('po
 $g->sql('c', "DROP TABLE pooled; DROP SEQUENCE pooled_seq");
 $g->sync;
 command_ok([ 'psql', '-qX', '-v', 'ON_ERROR_STOP=1', '-f', $dump, $g->node('d')->connstr('postgres') ], 'is restored');
+# as the manual says: the dump's own setval() comes before the primary key, and so finds no column
+$g->sql('d', "SELECT setval('pooled_seq', max(id)) FROM pooled");
 $g->sync;
 pools('after a restored dump', $g->names);
 pools('and later', $g->names);
