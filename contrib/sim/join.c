@@ -131,7 +131,11 @@ sponsor_admit(Node *node, Node *sponsor)
 		return;
 	}
 	if (sponsor->catalog.members[node->index] == MEMBER_FREE && !PLANTED(late_admission))
+	{
+		if (numbers_request(sponsor))
+			return;
 		admission_commit(node, sponsor);
+	}
 	node->join.sponsor_life = sponsor->life;
 	node->join.barrier = wal_barrier(sponsor);
 	node->join.stage = JOIN_ADMITTED;

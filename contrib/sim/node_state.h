@@ -131,6 +131,7 @@ typedef struct Catalog
 	uint32_t left_seq[MAX_NODES];
 	uint32_t frozen[MAX_NODES][MAX_NODES]; /* [by][gone]: 1 + seq; 0 = not announced */
 	P2pNumberOwner numbers[MAX_NODES];
+	uint8_t asked[MAX_NODES];      /* as in P2pNumberPeer */
 	uint8_t given_to[MAX_NODES];   /* 1 + the last node to which each gave numbers */
 	uint8_t evicted_by[MAX_NODES]; /* 1 + the first of the nodes that have evicted it */
 } Catalog;

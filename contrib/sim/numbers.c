@@ -11,8 +11,13 @@
 #include "arena.h"
 #include "client.h"
 #include "evict.h"
+#include "numbers_catalog.h"
 #include "plants.h"
+#include "random.h"
 #include "world.h"
+
+/* In percent of its checks, a sponsor's wait for numbers times out. */
+#define TIMEOUT_CHANCE 2
 
 static void inherit(Node *node);
 
@@ -25,12 +30,43 @@ numbers_keep(const P2pNumbers *set)
 	return kept;
 }
 
+/* Commit a gift. The empty set is a request. */
+static void
+give(Node *node, uint32_t to, const P2pNumbers *set)
+{
+	Op op = {.kind = OP_GIVE, .key = (uint8_t) to, .numbers = numbers_keep(set)};
+
+	TRACE("node %u %s node %u", node->index,
+		  p2p_numbers_is_empty(set) ? "asks for sequence numbers of" : "gives sequence numbers to",
+		  to);
+	(void) local_commit(node, &op, 1);
+}
+
+bool
+numbers_request(Node *sponsor)
+{
+	P2pNumberPeer peers[MAX_NODES];
+	P2pNumberGroup group = numbers_group(&sponsor->catalog, peers);
+	uint32_t donor;
+
+	for (uint32_t i = 0; i < world.nnodes; i++)
+		peers[i].is_down = !world.nodes[i].up;
+	donor = p2p_numbers_donor(&group, sponsor->index);
+	if (donor == P2P_NO_DONOR || random_chance(&sponsor->random, TIMEOUT_CHANCE))
+		return false;
+	if (peers[donor].is_member && peers[sponsor->index].asked != donor + 1)
+		give(sponsor, donor, &(P2pNumbers) {0});
+	return true;
+}
+
 const P2pNumbers *
 numbers_share(const Node *sponsor)
 {
+	P2pNumberPeer peers[MAX_NODES];
+	P2pNumberGroup group = numbers_group(&sponsor->catalog, peers);
 	P2pNumbers set;
 
-	if (!p2p_numbers_share(&sponsor->catalog.numbers[sponsor->index], &set))
+	if (!p2p_numbers_share(&group, sponsor->index, &set))
 		violation("numbers: node %u has too few", sponsor->index);
 	return numbers_keep(&set);
 }
@@ -51,23 +87,19 @@ numbers_hand_over(const Node *node)
 void
 numbers_follow(Node *node)
 {
-	const Catalog *catalog = &node->catalog;
-	bool is_member[MAX_NODES];
+	P2pNumberPeer peers[MAX_NODES];
+	P2pNumberGroup group;
 	P2pNumbers set;
-	uint32_t to;
 
 	if (node->status != STATUS_ACTIVE ||
 		node->shared.loaded_generation != node->shared.wanted_generation)
 		return;
 	inherit(node);
-	for (uint32_t i = 0; i < world.nnodes; i++)
-		is_member[i] = catalog->members[i] == MEMBER_ADMITTED;
-	if (p2p_numbers_balance(catalog->numbers, is_member, world.nnodes, node->index, &to, &set))
+	group = numbers_group(&node->catalog, peers);
+	for (uint32_t to = 0; to < world.nnodes; to++)
 	{
-		Op op = {.kind = OP_GIVE, .key = (uint8_t) to, .numbers = numbers_keep(&set)};
-
-		TRACE("node %u gives sequence numbers to node %u", node->index, to);
-		(void) local_commit(node, &op, 1);
+		if (p2p_numbers_answer(&group, node->index, to, &set))
+			give(node, to, &set);
 	}
 }
 

@@ -7,11 +7,13 @@
 
 #include "node_state.h"
 
+/* Return whether a sponsor waits for numbers before an admission. It may ask for them here. */
+bool numbers_request(Node *sponsor);
 /* Return what a sponsor gives to the node that it admits. */
 const P2pNumbers *numbers_share(const Node *sponsor);
 /* Return the operation by which a leaving node gives all its numbers to another member. */
 Op numbers_hand_over(const Node *node);
-/* Take the numbers of former members, or give some to a member without free ones. */
+/* Take the numbers of former members, and give some to the sponsors that have asked. */
 void numbers_follow(Node *node);
 
 #endif /* SIM_NUMBERS_H */

@@ -8,6 +8,16 @@
 #include "plants.h"
 #include "world.h"
 
+P2pNumberGroup
+numbers_group(const Catalog *catalog, P2pNumberPeer peers[MAX_NODES])
+{
+	for (uint32_t i = 0; i < MAX_NODES; i++)
+		peers[i] = (P2pNumberPeer) {.is_member = catalog->members[i] == MEMBER_ADMITTED &&
+												 catalog->numbers[i].step != 0,
+									.asked = catalog->asked[i]};
+	return (P2pNumberGroup) {MAX_NODES, catalog->numbers, peers};
+}
+
 void
 numbers_start(Catalog *catalog)
 {
@@ -21,8 +31,10 @@ numbers_start(Catalog *catalog)
 		 * one sponsor for all, or each the sponsor of the next: then the last ones have none left
 		 */
 		uint32_t sponsor = world.seed % 2 == 0 ? 0 : i - 1;
+		P2pNumberPeer peers[MAX_NODES];
+		P2pNumberGroup group = numbers_group(catalog, peers);
 
-		if (!p2p_numbers_share(&catalog->numbers[sponsor], &set))
+		if (!p2p_numbers_share(&group, sponsor, &set))
 			violation("numbers: node %u has too few", sponsor);
 		p2p_numbers_admit(&catalog->numbers[i], &set);
 		p2p_numbers_move(&catalog->numbers[sponsor], &catalog->numbers[i], &set);
@@ -36,6 +48,7 @@ numbers_admit(Catalog *catalog, uint32_t sponsor, uint32_t joiner, const P2pNumb
 
 	p2p_numbers_admit(&catalog->numbers[joiner], set);
 	p2p_numbers_move(&catalog->numbers[sponsor], &catalog->numbers[joiner], set);
+	catalog->asked[sponsor] = 0;
 	if (PLANTED(kept_step))
 		catalog->numbers[sponsor].step = step;
 }
@@ -45,6 +58,7 @@ numbers_give(Catalog *catalog, uint32_t from, uint32_t to, const P2pNumbers *set
 {
 	p2p_numbers_move(&catalog->numbers[from], &catalog->numbers[to], set);
 	catalog->given_to[from] = (uint8_t) (to + 1);
+	catalog->asked[from] = p2p_numbers_is_empty(set) ? (uint8_t) (to + 1) : 0;
 }
 
 void

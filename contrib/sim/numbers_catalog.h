@@ -7,6 +7,8 @@
 
 #include "node_state.h"
 
+/* Return what the rules need to know of a catalog. The result points into `peers`. */
+P2pNumberGroup numbers_group(const Catalog *catalog, P2pNumberPeer peers[MAX_NODES]);
 /* Distribute the numbers among the first members, as if each had been admitted by another one. */
 void numbers_start(Catalog *catalog);
 /* The effects of the rows of the membership log. */

@@ -6,10 +6,10 @@
  * compute what another node has decided, and nodes with the same rows know the same owners:
  *
  *	  create	the first member owns all numbers.
- *	  admit		A sponsor gives half of its free numbers to the member that it admits. If it has
+ *	  admit		A sponsor gives a share of its free numbers to the member that it admits. If it has
  *				none, it gives half of those that it uses.
- *	  give		A member that leaves gives everything to another member, its heir. A member with
- *				many free numbers gives half of them to a member that has none.
+ *	  give		A member that leaves gives everything to another member, its heir. A sponsor asks
+ *				for a share by giving the empty set to a member, the donor, which then gives it one.
  *	  take		The heir of a former member takes the numbers that the former member still owns.
  *
  * Why no number has two owners. Only its owner can give it away, and only once: its transfers are
@@ -32,16 +32,55 @@
  * A member's own number, and the step to the next number that it uses, are also functions of the
  * transfers. The step only grows. If a member gets back numbers that it once gave away, they count
  * as free.
+ *
+ * Who gets how much. A share is the numbers n, n + step, ..., and `sizes` says which step a new
+ * member gets. Free numbers are of no use on a member that is switched off. So they stay with the
+ * first member or its heir, and move only on request. The exception is one spare share each for
+ * the second and third member, so that a small group keeps its step if the first member is down.
+ * With 50 members, 8 * 64 + 42 * 8 = 848 numbers are in use, and 128 are spare.
+ *
+ * None of these choices affects who owns a number. So members of 0.1.0, which give away half of
+ * their free numbers without a request, compute the same owners and steps.
  */
 #include "p2p_numbers.h"
 
 #include <assert.h>
 #include <string.h>
 
+/* A new member gets a spare share if the group has fewer members than this before its admission. */
+#define SPARE_MEMBERS 3
+
+/* Greater than each step: there is no share. */
+#define NO_STEP (2 * P2P_NUMBERS)
+
+/*
+ * A new member gets the step of the first row that is not full. A row is full if `members` members
+ * have a smaller step than that of the next row.
+ */
+static const struct
+{
+	uint32_t step;
+	uint32_t members;
+} sizes[] = {
+	{P2P_NUMBERS_LEAST_STEP, 8},
+	{128, 50},
+	{512, UINT32_MAX},
+};
+
+/* The numbers number, number + step, ... */
+typedef struct Share
+{
+	uint32_t number;
+	uint32_t step;
+} Share;
+
+static uint32_t step_wanted(const P2pNumberGroup *group, uint32_t sponsor);
+static Share share_find(const P2pNumberOwner *member, uint32_t least_step);
+static void spare_add(const P2pNumberOwner *sponsor, Share given, P2pNumbers *set);
 static bool class_overlaps(const P2pNumbers *set, uint32_t number, uint32_t step);
 static bool class_is_within(const P2pNumbers *set, uint32_t number, uint32_t step);
 static P2pNumbers free_numbers(const P2pNumberOwner *member);
-static uint32_t half_of(const P2pNumbers *from, bool keep_one, P2pNumbers *half);
+static uint32_t free_count(const P2pNumberOwner *member);
 
 static bool
 has_number(const P2pNumbers *set, uint32_t number)
@@ -85,7 +124,7 @@ p2p_numbers_admit(P2pNumberOwner *member, const P2pNumbers *set)
 			if (!class_is_within(set, number, step))
 				continue;
 			member->number = number;
-			member->step = step;
+			member->step = member->first_step = step;
 			return;
 		}
 	}
@@ -106,56 +145,122 @@ p2p_numbers_move(P2pNumberOwner *from, P2pNumberOwner *to, const P2pNumbers *set
 }
 
 bool
-p2p_numbers_share(const P2pNumberOwner *sponsor, P2pNumbers *set)
+p2p_numbers_share(const P2pNumberGroup *group, uint32_t sponsor, P2pNumbers *set)
 {
-	P2pNumbers free = free_numbers(sponsor);
+	const P2pNumberOwner *owner = &group->owners[sponsor];
+	Share share = share_find(owner, step_wanted(group, sponsor));
+	uint32_t members = 0;
 
-	if (half_of(&free, false, set) > 0)
+	memset(set, 0, sizeof(*set));
+	if (share.step == NO_STEP)
+	{
+		if (owner->step == 0 || owner->step >= P2P_NUMBERS)
+			return false;
+		/*
+		 * Exactly half, so that no used number becomes free. Only a node that copies the sponsor's
+		 * sequences continues after the sponsor's values.
+		 */
+		class_toggle(set, owner->number + owner->step, 2 * owner->step);
 		return true;
-	if (sponsor->step == 0 || sponsor->step >= P2P_NUMBERS)
-		return false;
-	class_toggle(set, sponsor->number + sponsor->step, 2 * sponsor->step);
+	}
+	class_toggle(set, share.number, share.step);
+	for (uint32_t i = 0; i < group->n; i++)
+		members += group->peers[i].is_member;
+	if (members < SPARE_MEMBERS)
+		spare_add(owner, share, set);
 	return true;
 }
 
-/*
- * Decide whether `self` should give free numbers to another member.
- *
- * Only the member with the most free numbers gives, and it keeps some. So each gift reduces the
- * number of members that have none, and gifts end. Members that do not know of one another's gifts
- * give more than necessary, which does no harm.
- */
-bool
-p2p_numbers_balance(const P2pNumberOwner *owners, const bool *is_member, uint32_t n, uint32_t self,
-					uint32_t *to, P2pNumbers *set)
+/* Can a node be expected to answer a request soon? */
+static bool
+answers(const P2pNumberPeer *peer)
 {
-	P2pNumbers free;
-	P2pNumbers unused;
-	uint32_t own;
+	return peer->is_member && !peer->is_down && !peer->is_old;
+}
 
-	for (*to = 0; *to < n; (*to)++)
+/*
+ * A donor must have a greater share than the sponsor has. The richest one is asked, so that the
+ * spare shares stay where they are. An eviction becomes final only if all members take part, so
+ * only then is an heir worth waiting for.
+ */
+uint32_t
+p2p_numbers_donor(const P2pNumberGroup *group, uint32_t sponsor)
+{
+	uint32_t wanted = step_wanted(group, sponsor);
+	uint32_t own = share_find(&group->owners[sponsor], wanted).step;
+	uint32_t best = own;
+	uint32_t donor = P2P_NO_DONOR;
+	uint32_t former = P2P_NO_DONOR;
+	bool all_answer = true;
+
+	for (uint32_t i = 0; i < group->n && own > wanted; i++)
 	{
-		free = free_numbers(&owners[*to]);
-		if (*to != self && is_member[*to] && p2p_numbers_is_empty(&free))
-			break;
-	}
-	if (*to == n)
-		return false;
+		const P2pNumberPeer *peer = &group->peers[i];
+		uint32_t step = share_find(&group->owners[i], wanted).step;
 
-	free = free_numbers(&owners[self]);
-	own = half_of(&free, true, set);
-	for (uint32_t i = 0; i < n && own > 0; i++)
-	{
-		uint32_t theirs;
-
-		if (i == self || !is_member[i])
+		all_answer &= !peer->is_member || answers(peer);
+		if (!peer->is_member && own == NO_STEP && !p2p_numbers_is_empty(&group->owners[i].owned))
+			former = i;
+		if (!answers(peer) || step >= own)
 			continue;
-		free = free_numbers(&owners[i]);
-		theirs = half_of(&free, true, &unused);
-		if (theirs > own || (theirs == own && i < self))
-			return false;
+		if (group->peers[sponsor].asked == i + 1)
+			return i;
+		if (step < best ||
+			(step == best && free_count(&group->owners[i]) > free_count(&group->owners[donor])))
+		{
+			best = step;
+			donor = i;
+		}
 	}
-	return own > 0;
+	return donor == P2P_NO_DONOR && all_answer ? former : donor;
+}
+
+/* No row says that a request is answered. The share that the sponsor then has shows it. */
+bool
+p2p_numbers_answer(const P2pNumberGroup *group, uint32_t self, uint32_t to, P2pNumbers *set)
+{
+	uint32_t wanted;
+	Share share;
+
+	if (group->peers[to].asked != self + 1 || !group->peers[to].is_member ||
+		!group->peers[self].is_member)
+		return false;
+	wanted = step_wanted(group, to);
+	share = share_find(&group->owners[self], wanted);
+	if (share.step >= share_find(&group->owners[to], wanted).step)
+		return false;
+	memset(set, 0, sizeof(*set));
+	class_toggle(set, share.number, share.step);
+	return true;
+}
+
+/* The present step of a former member says nothing: it has grown when its numbers were moved. */
+bool
+p2p_numbers_were_used(const P2pNumberGroup *group, uint32_t self)
+{
+	const P2pNumberOwner *own = &group->owners[self];
+
+	for (uint32_t i = 0; i < group->n; i++)
+	{
+		const P2pNumberOwner *other = &group->owners[i];
+		uint32_t common = own->step < other->first_step ? own->step : other->first_step;
+
+		if (!group->peers[i].is_member && common > 0 &&
+			other->number % common == own->number % common)
+			return true;
+	}
+	return false;
+}
+
+/* Reverse the bits. */
+uint32_t
+p2p_numbers_place(uint32_t number)
+{
+	uint32_t reversed = 0;
+
+	for (uint32_t bit = 1; bit < P2P_NUMBERS; bit *= 2)
+		reversed = reversed * 2 + ((number & bit) != 0);
+	return reversed;
 }
 
 uint32_t
@@ -173,6 +278,79 @@ p2p_numbers_heir(const uint32_t *heirs, const P2pHeirState *states, uint32_t n, 
 		heir = heirs[heir];
 	}
 	return P2P_NO_HEIR;
+}
+
+/*
+ * Return the step that the next member of a sponsor should get.
+ *
+ * Shares are counted, not members, so that the successor of a member with a large share gets a
+ * large one. The request of another sponsor counts as a large share. Otherwise concurrent joins
+ * would each take the last one.
+ *
+ * While a member runs 0.1.0, so may the new one. It would not notice that it has a part of a former
+ * member's share, and could repeat that member's values. So shares stay whole then.
+ */
+static uint32_t
+step_wanted(const P2pNumberGroup *group, uint32_t sponsor)
+{
+	size_t size = 0;
+
+	for (; sizes[size].members != UINT32_MAX; size++)
+	{
+		uint32_t taken = 0;
+
+		for (uint32_t i = 0; i < group->n; i++)
+		{
+			if (!group->peers[i].is_member)
+				continue;
+			if (group->peers[i].is_old)
+				return P2P_NUMBERS_LEAST_STEP;
+			taken += group->owners[i].step < sizes[size + 1].step;
+			taken += size == 0 && i != sponsor && group->peers[i].asked != 0;
+		}
+		if (taken < sizes[size].members)
+			break;
+	}
+	return sizes[size].step;
+}
+
+/*
+ * Find the greatest share among the free numbers of a member whose step is at least least_step.
+ * The search is in the order of places, so that small shares break up few large ones.
+ */
+static Share
+share_find(const P2pNumberOwner *member, uint32_t least_step)
+{
+	P2pNumbers free = free_numbers(member);
+
+	for (uint32_t step = least_step; step <= P2P_NUMBERS && !p2p_numbers_is_empty(&free); step *= 2)
+	{
+		for (uint32_t place = 0; place < P2P_NUMBERS; place += P2P_NUMBERS / step)
+		{
+			if (class_is_within(&free, p2p_numbers_place(place), step))
+				return (Share) {p2p_numbers_place(place), step};
+		}
+	}
+	return (Share) {0, NO_STEP};
+}
+
+/*
+ * Add a second share of the same size to a set, if the sponsor has one. Its number must be the
+ * greater one, because a member uses the first number that it gets.
+ */
+static void
+spare_add(const P2pNumberOwner *sponsor, Share given, P2pNumbers *set)
+{
+	P2pNumbers free = free_numbers(sponsor);
+
+	for (uint32_t number = given.step - 1; number > given.number; number--)
+	{
+		if (class_is_within(&free, number, given.step))
+		{
+			class_toggle(set, number, given.step);
+			return;
+		}
+	}
 }
 
 /* Does a set have any of number, number + step, ...? */
@@ -210,35 +388,13 @@ free_numbers(const P2pNumberOwner *member)
 	return free;
 }
 
-/*
- * Choose half of a set: the upper half of the parts that allow the smallest step. If the count of
- * parts is odd, round up, or down if keep_one is set. Returns how many numbers the half contains.
- */
 static uint32_t
-half_of(const P2pNumbers *from, bool keep_one, P2pNumbers *half)
+free_count(const P2pNumberOwner *member)
 {
-	memset(half, 0, sizeof(*half));
-	if (p2p_numbers_is_empty(from))
-		return 0;
-	for (uint32_t step = P2P_NUMBERS_LEAST_STEP; step <= P2P_NUMBERS; step *= 2)
-	{
-		uint32_t parts = 0;
-		uint32_t wanted;
+	P2pNumbers free = free_numbers(member);
+	uint32_t count = 0;
 
-		for (uint32_t number = 0; number < step; number++)
-			parts += class_is_within(from, number, step);
-		wanted = keep_one ? parts / 2 : (parts + 1) / 2;
-		if (wanted == 0)
-			continue;
-		for (uint32_t number = step, given = 0; given < wanted;)
-		{
-			number--;
-			if (!class_is_within(from, number, step))
-				continue;
-			class_toggle(half, number, step);
-			given++;
-		}
-		return wanted * (P2P_NUMBERS / step);
-	}
-	return 0;
+	for (uint32_t i = 0; i < P2P_NUMBERS; i++)
+		count += has_number(&free, i);
+	return count;
 }

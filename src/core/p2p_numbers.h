@@ -19,13 +19,11 @@
  */
 #define P2P_NUMBERS 1024
 
-/*
- * The minimum of P2pNumberOwner.step. This many members can use sequences before any member needs a
- * greater step.
- */
+/* The minimum of P2pNumberOwner.step. The first members of a group get this step. */
 #define P2P_NUMBERS_LEAST_STEP 16
 #define P2P_NUMBERS_SIZE (P2P_NUMBERS / 8) /* size of a P2pNumbers in bytes */
 #define P2P_NO_HEIR UINT32_MAX             /* no heir is known; see p2p_numbers_heir() */
+#define P2P_NO_DONOR UINT32_MAX            /* see p2p_numbers_donor() */
 
 /*
  * A set of numbers (classes of sequence values), in the form that the membership log stores. Number
@@ -43,9 +41,31 @@ typedef struct P2pNumbers
 typedef struct P2pNumberOwner
 {
 	P2pNumbers owned;
-	uint32_t number; /* the first number that the member uses; never changes */
-	uint32_t step;   /* it uses number, number + step, ...; 0 = not admitted */
+	uint32_t number;     /* the first number that the member uses; never changes */
+	uint32_t step;       /* it uses number, number + step, ...; 0 = not admitted */
+	uint32_t first_step; /* the step at its admission */
 } P2pNumberOwner;
+
+/* What a node knows about a member or former member, besides its numbers. */
+typedef struct P2pNumberPeer
+{
+	bool is_member;
+	bool is_down;
+	bool is_old; /* it runs 0.1.0, and answers no request */
+	/*
+	 * 1 + the index of the member that it has asked for numbers. 0 if it has never asked, or has
+	 * admitted a node or given numbers away since.
+	 */
+	uint32_t asked;
+} P2pNumberPeer;
+
+/* All members and former members, as one node knows them. Both arrays have n entries. */
+typedef struct P2pNumberGroup
+{
+	uint32_t n;
+	const P2pNumberOwner *owners;
+	const P2pNumberPeer *peers;
+} P2pNumberGroup;
 
 /* The status of a node, as input for p2p_numbers_heir(). */
 typedef enum P2pHeirState
@@ -75,19 +95,29 @@ void p2p_numbers_move(P2pNumberOwner *from, P2pNumberOwner *to, const P2pNumbers
 
 /*
  * Choose the numbers that a sponsor gives to the member that it admits, and store them in *set. If
- * the sponsor has no unused number, it gives half of the numbers that it uses, and its step
+ * the sponsor has no free number, it gives half of the numbers that it uses, and its step
  * doubles. Returns false if the sponsor owns only one number.
  */
-bool p2p_numbers_share(const P2pNumberOwner *sponsor, P2pNumbers *set);
+bool p2p_numbers_share(const P2pNumberGroup *group, uint32_t sponsor, P2pNumbers *set);
 
 /*
- * Decide whether the member `self` should give unused numbers to a member that has no unused
- * number. If so, set *to to the receiver and *set to the numbers, and return true. owners and
- * is_member have n entries, and self and *to are indexes into them. is_member says whether each
- * node is a current member.
+ * Return the node whose free numbers a sponsor should wait for before it admits a member, or
+ * P2P_NO_DONOR. If that node is a member, the sponsor asks it, unless it has done so. If it is a
+ * former member, its heir is about to take the numbers.
  */
-bool p2p_numbers_balance(const P2pNumberOwner *owners, const bool *is_member, uint32_t n,
-						 uint32_t self, uint32_t *to, P2pNumbers *set);
+uint32_t p2p_numbers_donor(const P2pNumberGroup *group, uint32_t sponsor);
+
+/* Return whether `self` should answer a request of the member `to` now, and with which numbers. */
+bool p2p_numbers_answer(const P2pNumberGroup *group, uint32_t self, uint32_t to, P2pNumbers *set);
+
+/* Return whether a former member has ever used one of the numbers that `self` uses. */
+bool p2p_numbers_were_used(const P2pNumberGroup *group, uint32_t self);
+
+/*
+ * Return the place of a number in the order in which the numbers n, n + step, ... are neighbours,
+ * for each step. The function is its own inverse.
+ */
+uint32_t p2p_numbers_place(uint32_t number);
 
 /*
  * Return the index of the member that takes over the numbers of the former member `gone`, or

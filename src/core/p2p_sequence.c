@@ -91,16 +91,6 @@ block_of(int64_t value)
 	return &blocks[value > INT32_MAX];
 }
 
-static uint32_t
-bits_reverse(uint32_t number)
-{
-	uint32_t reversed = 0;
-
-	for (uint32_t bit = 1; bit < P2P_NUMBERS; bit *= 2)
-		reversed = reversed * 2 + ((number & bit) != 0);
-	return reversed;
-}
-
 /* Return the first value that is not less than min, and which a pool with this start has. */
 static int64_t
 pool_align(int64_t min, int64_t start, int64_t increment)
@@ -144,7 +134,7 @@ pool_divide(const P2pSequence *pool, uint32_t number, uint32_t step)
 {
 	const Block *block = block_of(pool->start);
 	P2pSequence result = *pool;
-	int64_t before = block->first + bits_reverse(number) * block->part;
+	int64_t before = block->first + p2p_numbers_place(number) * block->part;
 
 	/* the first range needs no margin below it */
 	result.min = before == 0 ? 1 : before + 1 + pool->increment;

@@ -51,6 +51,8 @@
 #define P2P_PROTOCOL_SPOKES 2
 /* From this version on, gossip may be sent as DELTA, and has P2pGossip.relays (p2p_message.h). */
 #define P2P_PROTOCOL_DELTAS 2
+/* From this version on, a member answers a request for sequence numbers (p2p_numbers.c). */
+#define P2P_PROTOCOL_NUMBER_REQUESTS 2
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

@@ -5,7 +5,8 @@
  *
  *	  'c' create	the author owns all numbers
  *	  'a' admit		the author gives some to the subject
- *	  'g' give		the same, later. The last gift of a node that leaves names its heir
+ *	  'g' give		the same, later. The last gift of a node that leaves names its heir.
+ *					A gift of no numbers is a sponsor's request for some
  *	  't' take		the author, as heir of the subject, takes what that one still owned
  *	  'e' evict		the author can be the heir of the subject
  *
@@ -29,8 +30,11 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "membership/detector.h"
 #include "membership/evict.h"
+#include "membership/members.h"
 #include "membership/membership.h"
+#include "node/progress/contacts.h"
 #include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "sequences/bounds.h"
@@ -38,10 +42,14 @@
 #include "sequences/marks.h"
 #include "sequences/numbers.h"
 #include "server/compat_tables.h"
+#include "support/monotonic.h"
 #include "support/own_lock.h"
+#include "support/settings.h"
 
 /* How long an admission waits for a lock on a sequence. */
 #define SHARE_TIMEOUT "1s"
+/* How long an admission waits for the numbers of a member that seems to be up, without progress. */
+#define DONOR_TIMEOUT_US (30 * USECS_PER_SEC)
 
 /*
  * What the membership log says about sequence numbers. Nodes are in ascending order of their ids.
@@ -51,8 +59,10 @@ typedef struct NumbersLog
 	uint32 nnodes;
 	P2pOrigin *nodes;
 	P2pNumberOwner *owners;
-	uint32 *given_to; /* by the last gift */
-	int64 *gift;      /* serial of the last gift */
+	P2pNumberPeer *peers; /* is_down and is_old are set only by peers_observe() */
+	int64 *transfer;      /* serial of the last gift or admission */
+	uint32 *given_to;     /* by the last gift */
+	int64 *gift;          /* serial of the last gift */
 	uint32 *evicted_by;
 	bool *has_left;
 	bool *is_released;
@@ -117,6 +127,12 @@ row_follow(NumbersLog *log, const RpMembershipRow *row)
 		log->gift[author] = row->serial;
 		log->given_to[author] = subject;
 	}
+	if ((row->change == RP_MEMBERSHIP_GIVE || row->change == RP_MEMBERSHIP_ADMIT) &&
+		row->serial > log->transfer[author])
+	{
+		log->transfer[author] = row->serial;
+		log->peers[author].asked = p2p_numbers_is_empty(&row->numbers) ? subject + 1 : 0;
+	}
 	switch (row->change)
 	{
 		case RP_MEMBERSHIP_CREATE:
@@ -154,6 +170,8 @@ log_make(int n)
 
 	log->nodes = palloc0_array(P2pOrigin, n);
 	log->owners = palloc0_array(P2pNumberOwner, n);
+	log->peers = palloc0_array(P2pNumberPeer, n);
+	log->transfer = palloc0_array(int64, n);
 	log->given_to = palloc0_array(uint32, n);
 	log->gift = palloc0_array(int64, n);
 	log->evicted_by = palloc0_array(uint32, n);
@@ -167,6 +185,8 @@ log_free(NumbersLog *log)
 {
 	pfree(log->nodes);
 	pfree(log->owners);
+	pfree(log->peers);
+	pfree(log->transfer);
 	pfree(log->given_to);
 	pfree(log->gift);
 	pfree(log->evicted_by);
@@ -208,8 +228,40 @@ log_read(void)
 	}
 	foreach(cell, rows)
 		row_follow(log, lfirst(cell));
+	for (uint32 i = 0; i < log->nnodes; i++)
+		log->peers[i].is_member = !log->has_left[i] && log->evicted_by[i] == P2P_NO_HEIR;
 	list_free_deep(rows);
 	return log;
+}
+
+/* Return the log as the rules take it. The result follows later changes of the log. */
+static P2pNumberGroup
+log_group(const NumbersLog *log)
+{
+	return (P2pNumberGroup) {.n = log->nnodes, .owners = log->owners, .peers = log->peers};
+}
+
+/*
+ * Add to the log which members are down or run 0.1.0. A node that has just started or joined has
+ * not heard of all members yet. They count as down only if unheard_are_down is set.
+ */
+static void
+peers_observe(RpNode *node, NumbersLog *log, bool unheard_are_down)
+{
+	for (uint32 i = 0; i < log->nnodes; i++)
+	{
+		int slot = log->peers[i].is_member ? rp_member_by_origin(node, &log->nodes[i]) : -1;
+
+		if (slot <= RP_SELF)
+			continue;
+		LWLockAcquire(&node->contacts->lock, LW_SHARED);
+		log->peers[i].is_old = node->contacts->members[slot].reads != 0 &&
+							   node->contacts->members[slot].reads < P2P_PROTOCOL_NUMBER_REQUESTS;
+		log->peers[i].is_down =
+			unheard_are_down && node->contacts->swim.members[slot].state == P2P_SWIM_DEAD;
+		LWLockRelease(&node->contacts->lock);
+		log->peers[i].is_down |= rp_detector_has_died(node, slot);
+	}
 }
 
 /* Find this node in the log. Returns P2P_NO_HEIR if the database is not a node, or not admitted. */
@@ -254,19 +306,15 @@ rp_numbers_own(uint32 *number, uint32 *step)
 
 /* Return whether a former member has used some of the numbers that this node uses. */
 static bool
-numbers_were_used(uint32 number, uint32 step)
+numbers_were_used(void)
 {
 	NumbersLog *log = log_read();
-	int users = 0;
+	P2pNumberGroup group = log_group(log);
+	uint32 self = self_find(log);
+	bool were_used = self != P2P_NO_HEIR && p2p_numbers_were_used(&group, self);
 
-	for (uint32 i = 0; i < log->nnodes; i++)
-	{
-		uint32 common = Min(step, log->owners[i].step);
-
-		users += common > 0 && log->owners[i].number % common == number % common;
-	}
 	log_free(log);
-	return users > 1;
+	return were_used;
 }
 
 void
@@ -301,7 +349,7 @@ rp_numbers_use(bool after_rows)
 		rp_bound_resume(lfirst_oid(cell));
 	rp_sequences_divide(NIL, number, step, after_rows);
 	rp_positions_skip(rp_sequences_find(NIL));
-	if (numbers_were_used(number, step))
+	if (numbers_were_used())
 		rp_marks_skip(rp_sequences_find(NIL));
 }
 
@@ -315,18 +363,21 @@ rp_numbers_publish_marks(void)
 }
 
 void
-rp_numbers_share(P2pNumbers *set)
+rp_numbers_share(RpNode *node, P2pNumbers *set)
 {
 	NumbersLog *log = log_read();
+	P2pNumberGroup group = log_group(log);
 	uint32 self = self_find(log);
 	P2pNumberOwner *owner = &log->owners[self != P2P_NO_HEIR ? self : 0];
 	P2pNumberOwner joiner = {0};
 	uint32 step = owner->step;
 
-	if (self == P2P_NO_HEIR || !p2p_numbers_share(owner, set))
+	peers_observe(node, log, true);
+	if (self == P2P_NO_HEIR || !p2p_numbers_share(&group, self, set))
 		ereport(ERROR, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
 				errmsg("this node has no sequence values left for another member"),
-				errhint("Create the invite on another member."));
+				errhint("Start or evict the members that are down, or create the invite on "
+						"another member."));
 	p2p_numbers_move(owner, &joiner, set);
 	if (owner->step > step)
 	{
@@ -351,6 +402,33 @@ transfer_add(RpNode *node, const RpIdentity *me, RpMembershipChange change,
 
 	rp_membership_subject_read(&row);
 	rp_membership_add(node, me, &row);
+}
+
+/*
+ * Concurrent admissions get one share after another. So each admission restarts the timeout of the
+ * others. Otherwise the last ones of many would halve this node's share although the donor answers.
+ */
+bool
+rp_numbers_request(RpNode *node, const RpIdentity *me, RpNumbersWait *wait)
+{
+	int64 now_us = rp_monotonic_us();
+	NumbersLog *log = log_read();
+	P2pNumberGroup group = log_group(log);
+	uint32 self = node_find(log, &me->self);
+	uint32 donor = P2P_NO_DONOR;
+
+	if (wait->began_us == 0)
+		wait->began_us = now_us;
+	if (wait->nnodes != log->nnodes)
+		wait->until_us = now_us + DONOR_TIMEOUT_US;
+	wait->nnodes = log->nnodes;
+	peers_observe(node, log, now_us - wait->began_us > rp_dead_after_s * USECS_PER_SEC);
+	if (self != P2P_NO_HEIR && now_us < wait->until_us)
+		donor = p2p_numbers_donor(&group, self);
+	if (donor != P2P_NO_DONOR && log->peers[donor].is_member && log->peers[self].asked != donor + 1)
+		transfer_add(node, me, RP_MEMBERSHIP_GIVE, &log->nodes[donor], &(P2pNumbers) {0});
+	log_free(log);
+	return donor != P2P_NO_DONOR;
 }
 
 /*
@@ -382,7 +460,7 @@ rp_numbers_count(bool former)
 	int n = 0;
 
 	for (uint32 i = 0; i < log->nnodes; i++)
-		n += i != self && (log->has_left[i] || log->evicted_by[i] != P2P_NO_HEIR) == former;
+		n += i != self && log->peers[i].is_member != former;
 	log_free(log);
 	return n;
 }
@@ -416,6 +494,7 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
 	RpMemberStatus statuses[RP_MAX_MEMBERS];
 	NumbersLog *log;
 	uint32 self;
+	uint32 heir = P2P_NO_HEIR;
 	int nslots;
 
 	/* no admission is in progress that still gives some of them away */
@@ -428,13 +507,18 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
 		(void) rp_marks_publish(log->owners[self].number);
 		rp_last_positions_publish();
 	}
-	for (int slot = RP_SELF + 1; slot < nslots && self != P2P_NO_HEIR; slot++)
+	/* prefer a member that is up, since sponsors will ask it for numbers */
+	peers_observe(node, log, true);
+	for (int slot = RP_SELF + 1; slot < nslots; slot++)
 	{
-		if (statuses[slot] != RP_MEMBER_ADMITTED || node_find(log, &origins[slot]) == P2P_NO_HEIR)
-			continue;
-		transfer_add(node, me, RP_MEMBERSHIP_GIVE, &origins[slot], &log->owners[self].owned);
-		break;
+		uint32 i = node_find(log, &origins[slot]);
+
+		if (statuses[slot] == RP_MEMBER_ADMITTED && i != P2P_NO_HEIR &&
+			(heir == P2P_NO_HEIR || (log->peers[heir].is_down && !log->peers[i].is_down)))
+			heir = i;
 	}
+	if (self != P2P_NO_HEIR && heir != P2P_NO_HEIR)
+		transfer_add(node, me, RP_MEMBERSHIP_GIVE, &log->nodes[heir], &log->owners[self].owned);
 	log_free(log);
 }
 
@@ -468,6 +552,27 @@ inherit(RpNode *node, const RpIdentity *me, NumbersLog *log, const int *slots,
 	return true;
 }
 
+/* Give numbers to the sponsors that have asked this node. Returns false like inherit(). */
+static bool
+requests_answer(RpNode *node, const RpIdentity *me, NumbersLog *log)
+{
+	P2pNumberGroup group = log_group(log);
+	uint32 self = node_find(log, &me->self);
+	P2pNumbers set;
+
+	peers_observe(node, log, true);
+	for (uint32 to = 0; to < log->nnodes && self != P2P_NO_HEIR; to++)
+	{
+		if (!p2p_numbers_answer(&group, self, to, &set))
+			continue;
+		if (!rp_membership_is_free())
+			return false;
+		transfer_add(node, me, RP_MEMBERSHIP_GIVE, &log->nodes[to], &set);
+		p2p_numbers_move(&log->owners[self], &log->owners[to], &set);
+	}
+	return true;
+}
+
 /* Make all transfers that are due. Call in a transaction. Returns false like inherit(). */
 static bool
 transfers_make(RpNode *node, const RpIdentity *me, const P2pOrigin *origins,
@@ -476,9 +581,6 @@ transfers_make(RpNode *node, const RpIdentity *me, const P2pOrigin *origins,
 	NumbersLog *log = log_read();
 	int *slots = palloc_array(int, log->nnodes);
 	P2pHeirState *states = palloc_array(P2pHeirState, log->nnodes);
-	bool *is_member = palloc0_array(bool, log->nnodes);
-	P2pNumbers set;
-	uint32 to;
 	bool done;
 
 	/* a node that is not loaded yet has just been admitted */
@@ -494,38 +596,40 @@ transfers_make(RpNode *node, const RpIdentity *me, const P2pOrigin *origins,
 		if (i == P2P_NO_HEIR)
 			continue;
 		slots[i] = slot;
-		is_member[i] = statuses[slot] == RP_MEMBER_ADMITTED;
-		states[i] = is_member[i] ? P2P_HEIR_MEMBER : P2P_HEIR_GONE;
+		states[i] = statuses[slot] == RP_MEMBER_ADMITTED ? P2P_HEIR_MEMBER : P2P_HEIR_GONE;
 	}
-	done = inherit(node, me, log, slots, states);
-	if (done && p2p_numbers_balance(log->owners, is_member, log->nnodes, node_find(log, &me->self),
-									&to, &set))
-	{
-		done = rp_membership_is_free();
-		if (done)
-			transfer_add(node, me, RP_MEMBERSHIP_GIVE, &log->nodes[to], &set);
-	}
+	done = inherit(node, me, log, slots, states) && requests_answer(node, me, log);
 	log_free(log);
 	return done;
 }
 
+/*
+ * An eviction is not final while any member is down. That must not hold up a join, so requests are
+ * answered meanwhile. The log is then read only when it has changed.
+ */
 bool
 rp_numbers_follow(RpNode *node, const RpIdentity *me)
 {
+	static uint64 answered_generation = 0;
+	uint64 generation = pg_atomic_read_u64(&node->wanted_generation);
 	P2pOrigin origins[RP_MAX_MEMBERS];
 	RpMemberStatus statuses[RP_MAX_MEMBERS];
 	int nslots;
+	bool is_final = states_find(node, origins, statuses, &nslots);
 	bool done;
 
 	Assert(rp_worker_is(RP_WORKER_GOSSIP) && !IsTransactionState());
-	if (!states_find(node, origins, statuses, &nslots))
+	if (!is_final && generation == answered_generation)
 		return false;
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* a sponsor must not give the same numbers away */
 	done = rp_own_lock_try(RP_LOCK_MEMBERS, RP_EXCLUSIVE) &&
-		   transfers_make(node, me, origins, statuses, nslots);
+		   (is_final ? transfers_make(node, me, origins, statuses, nslots)
+					 : requests_answer(node, me, log_read()));
 	PopActiveSnapshot();
 	CommitTransactionCommand();
-	return done;
+	if (done)
+		answered_generation = generation;
+	return done && is_final;
 }

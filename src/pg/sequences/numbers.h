@@ -13,6 +13,14 @@
 #include "node/identity.h"
 #include "node/shmem.h"
 
+/* The state of one admission's wait for sequence numbers. Starts as zeros. */
+typedef struct RpNumbersWait
+{
+	int64 began_us; /* both in monotonic time */
+	int64 until_us;
+	uint32 nnodes; /* members and former members at the last call */
+} RpNumbersWait;
+
 /*
  * Set *number and *step, which keep this node's sequence values apart from those of other nodes.
  * Each value of a sequence belongs to one "sequence number" (core/p2p_numbers.h). This node uses
@@ -51,12 +59,18 @@ void rp_numbers_use(bool after_rows);
  */
 void rp_numbers_publish_marks(void);
 /*
+ * Return whether an admission should wait, because this node will soon get better sequence numbers
+ * for the new member than it has. If so, this may have published a request: the caller commits,
+ * and calls again with the same `wait`. The caller holds RP_LOCK_MEMBERS.
+ */
+bool rp_numbers_request(RpNode *node, const RpIdentity *me, RpNumbersWait *wait);
+/*
  * Choose the sequence numbers (shares of all sequences' values, core/p2p_numbers.h) that this node
  * gives to a member that it is about to admit. Store them in *set. If this node needs a greater
  * step then, its sequences are altered in the current transaction. Raise an ERROR if a sequence
  * stays locked for more than a second. The caller has locked replp2p.members.
  */
-void rp_numbers_share(P2pNumbers *set);
+void rp_numbers_share(RpNode *node, P2pNumbers *set);
 /*
  * Give all sequence numbers of this node (its share of all sequences' values) to another member.
  * Call this in the transaction in which this node announces that it leaves.
@@ -65,7 +79,7 @@ void rp_numbers_hand_over(RpNode *node, const RpIdentity *me);
 /*
  * Transfer sequence numbers (shares of all sequences' values) as a change of membership requires.
  * This node takes over the numbers of former members if it is their heir (core/p2p_numbers.c). It
- * also gives unused numbers to a member that has no unused ones. Only the gossip worker calls this,
+ * also gives free numbers to sponsors that have asked for some. Only the gossip worker calls this,
  * outside of a transaction.
  *
  * Return false if the caller must retry later. That happens if an eviction is not final

@@ -13,7 +13,8 @@
  * the joining node has authenticated. Each call of join_group() creates a new key. So no other
  * database can use the invite later.
  *
- * A sponsor that is the only member first divides its sequences (sequences/first_join.c).
+ * A sponsor that is the only member first divides its sequences (sequences/first_join.c). A
+ * sponsor without free sequence numbers first asks another member for some (sequences/numbers.c).
  *
  * JOIN writes all else in one transaction. Before the answer is sent, capture must have processed
  * this transaction, and shared memory must contain the new member. Then the snapshot that the
@@ -52,11 +53,14 @@
 #include "server/compat_version.h"
 #include "spokes/rules.h"
 #include "support/own_lock.h"
+#include "support/wait.h"
 #include "transfer/dump.h"
 #include "wal/barrier.h"
 
 /* How long to wait until capture has processed an admission. */
 #define ADMISSION_TIMEOUT_MS 60000
+/* How often a sponsor checks whether the sequence numbers for the new member have arrived. */
+#define NUMBERS_LOOK_MS 50
 
 /* One request, and what is found out about it. */
 typedef struct Request
@@ -85,6 +89,32 @@ static void joiner_admit(Request *request);
 static void copied_note(const Request *request);
 static void reply_write(const Request *request, bool check_only, StringInfo reply);
 
+/*
+ * Take the locks of an admission, and decide again. If a new member is to be admitted, wait for its
+ * sequence numbers, without the locks. Needs an open catalog.
+ */
+static Refusal
+request_lock(Request *request, bool check_only, RpCatalog *catalog)
+{
+	RpNumbersWait wait = {0};
+
+	for (;;)
+	{
+		Refusal refusal;
+
+		rp_early_commands_await();
+		rp_own_lock(RP_LOCK_MEMBERS, RP_EXCLUSIVE);
+		refusal = request_judge(request);
+		if (refusal.code != 0 || check_only || request->admitted ||
+			!rp_numbers_request(request->node, request->me, &wait))
+			return refusal;
+		rp_catalog_close(catalog);
+		SPI_commit();
+		rp_pause(NUMBERS_LOOK_MS, RP_WAIT_PEER);
+		rp_catalog_open(catalog);
+	}
+}
+
 /* Check the request, carry it out if it is granted, and commit. */
 static Refusal
 request_carry_out(Request *request, bool check_only)
@@ -102,11 +132,7 @@ request_carry_out(Request *request, bool check_only)
 		rp_catalog_open(&catalog);
 	}
 	if (refusal.code == 0)
-	{
-		rp_early_commands_await();
-		rp_own_lock(RP_LOCK_MEMBERS, RP_EXCLUSIVE);
-		refusal = request_judge(request);
-	}
+		refusal = request_lock(request, check_only, &catalog);
 	if (refusal.code == 0 && check_only && request->admitted)
 		copied_note(request);
 	else if (refusal.code == 0 && !check_only && !request->admitted)
@@ -312,7 +338,7 @@ joiner_admit(Request *request)
 	strlcpy(row.dsn, request->join->dsn, sizeof(row.dsn));
 	memcpy(row.public_key, request->joiner_key, P2P_PUBLIC_KEY_SIZE);
 	rp_first_join_complete();
-	rp_numbers_share(&row.numbers);
+	rp_numbers_share(request->node, &row.numbers);
 	rp_membership_add(request->node, request->me, &row);
 	ereport(LOG, errmsg("admitted node \"%s\" to the group", row.name));
 }
