@@ -31,6 +31,7 @@ use Bench::Profile;
 use Bench::RealSchema;
 use Bench::Report;
 use Bench::Schema;
+use Bench::Spokes;
 use Bench::System;
 use Torture::Links;
 use Torture::Wan;
@@ -46,7 +47,7 @@ my @MEASURES = (
 	[ memory => 0, \&Bench::Measures::memory ]);
 my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, @Bench::Bytes::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
 	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'further_node', 'placement', 'schema', 'schema_far', 'flow',
-	'large', 'real_schema', 'objects', 'hot_rows', 'beside_deletes', 'beside_bulk', 'distant');
+	'large', 'real_schema', 'objects', 'hot_rows', 'beside_deletes', 'beside_bulk', 'distant', 'spokes');
 
 my @arguments = @ARGV;
 my %option = (
@@ -541,6 +542,11 @@ sub round_run
 	foreach my $system ($wanted{large} ? grep { $_->preload eq 'replp2p' } @order : ())
 	{
 		turn($system, 23, $round, sub { Bench::Large::group($system, \&cluster_make) }, [ large => \&Bench::Large::measure ]);
+	}
+	foreach my $system ($wanted{spokes} ? grep { $_->name eq 'replp2p' } @order : ())
+	{
+		turn($system, $Bench::Spokes::NODES - 1, $round, sub { Bench::Spokes::group($system, \&cluster_make) },
+			[ spokes => \&Bench::Spokes::measure ]);
 	}
 	foreach my $system ($wanted{objects} ? grep { $_->preload eq 'replp2p' } @order : ())
 	{

@@ -169,6 +169,8 @@ fuzz_message(const uint8_t *bytes, size_t length)
 		case P2P_MSG_ACKS:
 			ROUND_TRIP(P2pAcks, p2p_get_acks, p2p_put_acks, P2P_ACKS_SIZE);
 			break;
+		case P2P_MSG_TUNNEL: /* one integer */
+			break;
 		case P2P_MSG_FETCH:
 			ROUND_TRIP(P2pFetch, p2p_get_fetch, put_fetch, SIZE_MAX);
 			break;

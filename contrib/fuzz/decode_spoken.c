@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "p2p_hubs.h"
 #include "p2p_body.h"
 #include "p2p_dictionary.h"
 #include "p2p_message.h"
@@ -303,7 +304,7 @@ fuzz_error(const uint8_t *bytes, size_t length)
 		FUZZ_REQUIRE(memchr(text, '\0', sizeof(text)) != NULL);
 }
 
-/* An invite or a consistency token, as a user pastes it. */
+/* An invite, a consistency token or a dsn, as a user pastes it. */
 void
 fuzz_text(const uint8_t *bytes, size_t length)
 {
@@ -311,12 +312,15 @@ fuzz_text(const uint8_t *bytes, size_t length)
 	static char again[P2P_TOKEN_TEXT_SIZE];
 	static P2pInvite invite;
 	static P2pVector vector;
+	static P2pSplitDsn split;
 	P2pId id;
 
 	if (length > FUZZ_MAX_INPUT)
 		return;
 	memcpy(text, bytes, length);
 	text[length] = '\0';
+	if (p2p_dsn_split(text, &split))
+		FUZZ_REQUIRE(split.is_spoke || strcmp(split.conninfo, text) == 0);
 	if (p2p_id_from_text(text, &id))
 		FUZZ_REQUIRE(strlen(text) == 2 * P2P_ID_SIZE);
 	if (p2p_invite_from_text(text, &invite) == P2P_OK)

@@ -40,8 +40,8 @@ p2p_dsn_split(const char *dsn, P2pSplitDsn *split)
 		size_t length = strcspn(keyword, "=" BLANKS);
 		const char *sign = keyword + length + strspn(keyword + length, BLANKS);
 		/* a URI is a word without a value, or has its parameters in one */
-		const char *end =
-			*sign == '=' ? value_read(sign + 1 + strspn(sign + 1, BLANKS), value) : keyword + length;
+		const char *end = *sign == '=' ? value_read(sign + 1 + strspn(sign + 1, BLANKS), value)
+									   : keyword + length;
 
 		if (end != NULL && *sign == '=' && length == strlen(KEYWORD) &&
 			memcmp(keyword, KEYWORD, length) == 0)

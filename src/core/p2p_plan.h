@@ -22,8 +22,8 @@ typedef struct P2pPlanPeer
 	int64_t rtt_us;          /* round trip time */
 	const P2pVector *stored; /* the stored vector that it last reported; NULL = none yet */
 	/* These two are for a plan of one origin. */
-	bool is_indirect;/* it has no link to the origin either, because one of them is a spoke */
-	bool is_current; /* it is being asked for the origin */
+	bool is_indirect; /* it has no link to the origin either, because one of them is a spoke */
+	bool is_current;  /* it is being asked for the origin */
 } P2pPlanPeer;
 
 /* The choice of p2p_plan_pulls() if no peer is reachable. */

@@ -262,6 +262,25 @@ test_plan_holds_at_the_greatest_group(void **state)
 		assert_int_equal(choose[i], P2P_MAX_MEMBERS - 1 - (i == 5 ? 0 : i));
 }
 
+static void
+test_plan_stays_with_a_relay_that_has_a_link_to_the_origin(void **unused)
+{
+	P2pVector mine = vector(5, 0, 0);
+	P2pVector some = vector(6, 0, 0);
+	P2pVector much = vector(9, 0, 0);
+	P2pPlanPeer peers[] = {peer(2, true, 1, &mine), peer(3, true, 900, &mine)};
+
+	(void) unused;
+	peers[0].is_indirect = peers[0].is_current = true;
+	assert_int_equal(plan_one(peers, 2, 1, &mine), 1);
+	peers[0].stored = &some; /* only the spoke has the last transaction of a lost origin */
+	assert_int_equal(plan_one(peers, 2, 1, &mine), 0);
+	peers[0].is_indirect = false;
+	peers[1].stored = &much;
+	assert_int_equal(plan_one(peers, 2, 1, &mine), 0);
+	assert_int_equal(plan_one(peers, 2, 1, &some), 1);
+}
+
 int
 main(void)
 {
@@ -278,6 +297,7 @@ main(void)
 		cmocka_unit_test(test_plan_asks_relays_of_a_distrusted_origin),
 		cmocka_unit_test(test_plan_takes_a_silent_peer_for_an_empty_one),
 		cmocka_unit_test(test_plan_takes_an_earlier_epoch_for_another_origin),
+		cmocka_unit_test(test_plan_stays_with_a_relay_that_has_a_link_to_the_origin),
 		cmocka_unit_test(test_plan_serves_many_origins_at_once),
 		cmocka_unit_test(test_plan_holds_at_the_greatest_group),
 	};

@@ -371,6 +371,33 @@ test_swim_member_with_a_broken_link_is_left_alone(void **unused)
 	(void) until(&w, 2, P2P_SWIM_DEAD);
 }
 
+static void
+test_swim_indirect_member_lives_by_its_states(void **unused)
+{
+	World w = world(4);
+	P2pSwimSuspicion accusation = {.counter = 2, .naccusers = 1, .accusers = {1}};
+
+	(void) unused;
+	for (int member = 2; member <= 3; member++)
+	{
+		p2p_swim_set_indirect(&w.swim, member, true, w.now);
+		p2p_swim_announced(&w.swim, member, 2, w.now);
+	}
+	p2p_swim_suspicion_received(&w.swim, 1, 3, &accusation);
+	assert_false(p2p_swim_suspicion_get(&w.swim, 3, &accusation));
+	pass(&w, DEAD_AFTER / 2 - SECOND);
+	assert_int_equal(state(&w, 3), P2P_SWIM_ALIVE);
+	pass(&w, 3 * SECOND);
+	assert_int_equal(state(&w, 2), P2P_SWIM_ALIVE);
+	assert_int_equal(state(&w, 3), P2P_SWIM_DEAD);
+	pass(&w, DEAD_AFTER / 2);
+	assert_int_equal(state(&w, 2), P2P_SWIM_DEAD);
+	p2p_swim_announced(&w.swim, 3, 3, w.now);
+	pass(&w, DEAD_AFTER - SECOND);
+	assert_int_equal(state(&w, 3), P2P_SWIM_ALIVE);
+	assert_int_equal(w.asked[2] + w.asked[3], 0);
+}
+
 int
 main(void)
 {
@@ -388,6 +415,7 @@ main(void)
 		cmocka_unit_test(test_swim_lost_connection_is_noticed_at_once),
 		cmocka_unit_test(test_swim_member_that_is_rarely_asked_is_suspected_at_once),
 		cmocka_unit_test(test_swim_member_with_a_broken_link_is_left_alone),
+		cmocka_unit_test(test_swim_indirect_member_lives_by_its_states),
 	};
 
 	return cmocka_run_group_tests_name("swim", tests, NULL, NULL);

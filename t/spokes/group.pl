@@ -3,7 +3,7 @@
 use strict;
 use warnings;
 
-use PostgreSQL::Test::Utils qw(slurp_file);
+use PostgreSQL::Test::Utils qw(slurp_file system_or_bail);
 use Replp2p;
 use Test::More;
 
@@ -80,6 +80,17 @@ like($g->sql_as($ENV{PGUSER} // getpwuid($<), 'x', q{SELECT string_agg(node_name
 $g->sql('x', "SELECT replp2p.sync_table('t', 'b')");
 $g->same('t', 'a spoke repairs a table from a hub');
 
+# With this interval, the acknowledgements arrive in time only if the hubs ask for them.
+$g->set($_, 'replp2p.gossip_interval', '10min') foreach qw(c y);
+$g->sql('x', "INSERT INTO t VALUES (1999, 'x')");
+is($g->node('x')->psql($Replp2p::DB, "SELECT replp2p.wait_for_replication(timeout => '3 minutes')"), 0,
+	'a spoke waits for members to which it has no link');
+$g->set('x', $_->[0], $_->[1]) foreach [ 'replp2p.synchronous_nodes', 'c,y' ], [ synchronous_standby_names => 'replp2p' ];
+$g->eventually('x', "SELECT count(*) = 1 FROM pg_stat_replication WHERE sync_state = 'sync'") or die 'x has no sync worker';
+is($g->node('x')->psql($Replp2p::DB, "INSERT INTO t VALUES (1998, 'x')", timeout => 180), 0, 'and so does a synchronous commit');
+$g->set('x', 'synchronous_standby_names', undef);
+$g->set($_, 'replp2p.gossip_interval', undef) foreach qw(c y);
+
 #
 # Failures.
 #
@@ -109,9 +120,24 @@ $g->node('y')->stop('fast');
 ok($g->eventually('x', 'SELECT count(*) = 1 FROM t WHERE id = 2001'), 'a spoke hands over its last commit at a shutdown');
 state_is($_, 'y', 'unreachable') foreach qw(b c x);
 is($g->sql('x', "SELECT count(*) FROM replp2p.health() WHERE detail ~ '\"y\"'"), 0, 'a spoke does not report another one');
+my $clone = Replp2p::Cluster->new('clone');
+mkdir $clone->basedir;
+system_or_bail('cp', '-a', $g->node('y')->data_dir, $clone->data_dir);
+$clone->append_conf('postgresql.conf', 'port = ' . $clone->port);
 $g->node('y')->start;
 $g->up('y');
 write_everywhere('a spoke returns', $g->names);
+
+my $tunnel = q{SELECT string_agg(pid::text, ' ') FROM pg_stat_activity WHERE application_name = 'replp2p y' AND query ~ 'x53'};
+links_are('b', 'a c x y');
+my $before = $g->sql('b', $tunnel);
+my $offset = -s $g->node('b')->logfile;
+$clone->start;
+# its two links, and three attempts to open a tunnel
+$g->wait_until(sub { 5 <= (() = slurp_file($g->node('b')->logfile, $offset) =~ /application_name=replp2p y$/mg) })
+  or die 'the clone does not connect';
+is($g->sql('b', $tunnel), $before || 'a pid', 'a hub does not take the tunnel of a clone');
+$clone->stop;
 
 #
 # Becoming a spoke, and what a spoke cannot do.

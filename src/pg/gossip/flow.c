@@ -46,7 +46,8 @@ members_select(RpNode *node, RpSlotSet *counting)
 		const RpContact *contact = &node->contacts->members[slot];
 
 		/* a site with a thin line must not slow down all others */
-		if (contact->connected && !node->members[slot].is_spoke && contact->heard_phase == P2P_PHASE_ACTIVE)
+		if (contact->connected && !node->members[slot].is_spoke &&
+			contact->heard_phase == P2P_PHASE_ACTIVE)
 			rp_slots_add(counting, slot);
 		else
 			p2p_flow_forget(&rules, slot);

@@ -83,7 +83,7 @@ static void poll_link_continue(RpPeers *peers, int slot, bool ready);
 static void control_failed(RpPeers *peers, int slot, const char *why);
 static void exchanges_schedule(RpPeers *peers);
 static void note_unreachable(RpPeers *peers, int slot);
-static void send_gossip(RpPeers *peers, int slot);
+static void send_gossip(RpPeers *peers, int slot, bool passes_wish);
 static void send_pull(RpPeers *peers, int slot);
 static void peers_renew_plan(RpPeers *peers);
 
@@ -419,6 +419,7 @@ rp_peers_send_due(RpPeers *peers, bool states_changed)
 {
 	int64 now = rp_monotonic_us();
 	bool awaited = rp_acks_any_awaited(peers->node);
+	RpSlotSet hurried = rp_spread_hurried(peers->node, now);
 	RpSlotSet asked = {0};
 	int64 flow_due_us = rp_flow_step(peers->node, &asked);
 
@@ -441,12 +442,13 @@ rp_peers_send_due(RpPeers *peers, bool states_changed)
 		if (rp_slots_has(&asked, slot) ||
 			(peer->heard && rp_peer_events_are_urgent(peers->node, &peer->events)))
 			p2p_spread_schedule(peer->partner, now);
-		if (awaited && now - peer->awaited_us >= RP_ACKS_REPEAT_US)
+		if ((awaited || rp_slots_has(&hurried, slot)) &&
+			now - peer->awaited_us >= RP_ACKS_REPEAT_US)
 			peer->gossip_due_us = now;
 		if (peer->control->state == RP_LINK_READY &&
 			(now >= peer->gossip_due_us ||
 			 (peer->partner->due_us != 0 && now >= peer->partner->due_us)))
-			send_gossip(peers, slot);
+			send_gossip(peers, slot, rp_slots_has(&hurried, slot));
 		if (peer->poll->state == RP_LINK_READY && peer->heard && now >= peer->poll_due_us)
 			send_pull(peers, slot);
 	}
@@ -509,7 +511,7 @@ peers_renew_plan(RpPeers *peers)
 
 /* Send GOSSIP: our clock, a digest of the states known here, and the states that the peer lacks. */
 static void
-send_gossip(RpPeers *peers, int slot)
+send_gossip(RpPeers *peers, int slot, bool passes_wish)
 {
 	RpPeer *peer = &peers->peers[slot];
 	P2pGossip *gossip = palloc0(sizeof(P2pGossip));
@@ -532,6 +534,15 @@ send_gossip(RpPeers *peers, int slot)
 										  peer->awaited_us - peer->full_us < RP_ACKS_REPEAT_US
 									  ? RP_ACKS_HURRY_MS
 									  : 0;
+	}
+	if (passes_wish)
+	{
+		gossip->awaits_state_ms = RP_ACKS_HURRY_MS;
+		if (rp_acks_wanted(peers->node, RP_ACK_STORED))
+			gossip->awaits_stored_ms = RP_ACKS_HURRY_MS;
+		if (rp_acks_wanted(peers->node, RP_ACK_APPLIED))
+			gossip->awaits_applied_ms = RP_ACKS_HURRY_MS;
+		peer->awaited_us = rp_monotonic_us();
 	}
 	initStringInfo(&request);
 	rp_states_write(&request, P2P_MSG_GOSSIP, gossip);

@@ -8,6 +8,7 @@
 
 #include "gossip/peer_state.h"
 #include "gossip/spread.h"
+#include "link/linkage.h"
 #include "membership/detector.h"
 #include "membership/member_states.h"
 #include "node/progress/acks.h"
@@ -114,4 +115,33 @@ rp_spread_replied(RpPeers *peers, int slot, const P2pGossip *reply)
 	p2p_spread_replied(peers->peers[slot].partner, &held, urgency_for(node, slot, now_us, &urgency),
 					   now_us, reply);
 	rp_states_release(node, NULL);
+}
+
+/*
+ * A spoke passes no wish on, and the others do so only for a member that has no link to the peer.
+ * So a wish travels from a spoke to its hubs, to the other members and to their spokes, and ends.
+ */
+RpSlotSet
+rp_spread_hurried(RpNode *node, int64 now_us)
+{
+	RpSlotSet hurried = {0};
+
+	if (!rp_acks_wanted(node, RP_ACK_STATE))
+		return hurried;
+	LWLockAcquire(&node->lock, LW_SHARED);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	for (int waiting = RP_SELF + 1; waiting < node->nmembers; waiting++)
+	{
+		if (node->members[RP_SELF].is_spoke ||
+			node->contacts->members[waiting].awaits_relays_us <= now_us)
+			continue;
+		for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
+		{
+			if (slot != waiting && !rp_members_are_linked(node, waiting, slot))
+				rp_slots_add(&hurried, slot);
+		}
+	}
+	LWLockRelease(&node->contacts->lock);
+	LWLockRelease(&node->lock);
+	return hurried;
 }

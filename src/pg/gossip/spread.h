@@ -19,5 +19,10 @@ void rp_spread_ask(RpPeers *peers, int64 now_us);
 void rp_spread_request(RpPeers *peers, int slot, P2pGossip *request);
 /* Take over the digest of the member's reply, after its states. */
 void rp_spread_replied(RpPeers *peers, int slot, const P2pGossip *reply);
+/*
+ * Return the members that this node must ask to hurry with their states, on behalf of a waiting
+ * member that has no link to them.
+ */
+RpSlotSet rp_spread_hurried(RpNode *node, int64 now_us);
 
 #endif /* RP_GOSSIP_SPREAD_H */

@@ -37,8 +37,7 @@ rp_password_watch(RpNode *node, const RpNodeView *view)
 	for (int slot = 0; has_had_file && slot < view->nmembers; slot++)
 	{
 		if (!rp_is_peer(view, slot) || !view->members[slot].contact.connected ||
-			view->members[slot].m.linkage != RP_LINKAGE_DIRECT ||
-			due_us[slot] > view->now_us)
+			view->members[slot].m.linkage != RP_LINKAGE_DIRECT || due_us[slot] > view->now_us)
 			continue;
 		if (due++ == 0 || due_us[slot] < due_us[first])
 			first = slot;

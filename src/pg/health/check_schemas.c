@@ -137,8 +137,8 @@ rp_member_to_compare(const RpNodeView *view, bool only_writers)
 		const RpMember *m = &view->members[slot].m;
 		int *least = &best[p2p_origin_compare(&m->origin, own) < 0];
 
-		if (rp_is_peer(view, slot) && m->linkage == RP_LINKAGE_DIRECT && takes_part(m, only_writers) &&
-			rp_view_member_state(view, slot) == RP_STATE_ACTIVE &&
+		if (rp_is_peer(view, slot) && m->linkage == RP_LINKAGE_DIRECT &&
+			takes_part(m, only_writers) && rp_view_member_state(view, slot) == RP_STATE_ACTIVE &&
 			rp_view_link_error(&view->members[slot].contact)[0] == '\0' &&
 			(*least < 0 || p2p_origin_compare(&m->origin, &view->members[*least].m.origin) < 0))
 			*least = slot;

@@ -52,7 +52,8 @@ static const struct
 	 "system user, or certificates."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "contains a keyword that is not allowed",
 	 "Use host, hostaddr, port, dbname, user, connect_timeout, sslmode, "
-	 "ssl_min_protocol_version and hubs. Names of files come from the environment of each server, such as "
+	 "ssl_min_protocol_version and hubs. Names of files come from the environment of each server, "
+	 "such as "
 	 "PGSSLROOTCERT."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "does not name a host on the network",
 	 "Set host or hostaddr. Nodes connect over TCP, not through Unix sockets, even on one "

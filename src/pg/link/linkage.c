@@ -45,8 +45,8 @@ rp_linkage_update(RpNode *node)
 		RpMember *member = &node->members[slot];
 
 		member->linkage = !rp_members_are_linked(node, RP_SELF, slot) ? RP_LINKAGE_NONE
-						: member->is_spoke                          ? RP_LINKAGE_TUNNEL
-																	: RP_LINKAGE_DIRECT;
+						  : member->is_spoke                          ? RP_LINKAGE_TUNNEL
+																	  : RP_LINKAGE_DIRECT;
 	}
 }
 

@@ -127,7 +127,7 @@ typedef enum RpLinkage
 {
 	RP_LINKAGE_DIRECT = 0, /* this node connects to the member's address */
 	RP_LINKAGE_TUNNEL,     /* the member is a spoke of this node */
-	RP_LINKAGE_NONE    /* one of them is a spoke, and the other is none of its hubs: no link */
+	RP_LINKAGE_NONE        /* one of them is a spoke, and the other is none of its hubs: no link */
 } RpLinkage;
 
 /* A present or former member. Lock: RpNode.lock. */

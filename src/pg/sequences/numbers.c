@@ -495,6 +495,7 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
 	NumbersLog *log;
 	uint32 self;
 	uint32 heir = P2P_NO_HEIR;
+	int best_rank = -1;
 	int nslots;
 
 	/* no admission is in progress that still gives some of them away */
@@ -507,15 +508,21 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
 		(void) rp_marks_publish(log->owners[self].number);
 		rp_last_positions_publish();
 	}
-	/* prefer a member that is up, since sponsors will ask it for numbers */
+	/* prefer a member that is up and no spoke, since sponsors will ask it for numbers */
 	peers_observe(node, log, true);
 	for (int slot = RP_SELF + 1; slot < nslots; slot++)
 	{
 		uint32 i = node_find(log, &origins[slot]);
+		int rank;
 
-		if (statuses[slot] == RP_MEMBER_ADMITTED && i != P2P_NO_HEIR &&
-			(heir == P2P_NO_HEIR || (log->peers[heir].is_down && !log->peers[i].is_down)))
+		if (statuses[slot] != RP_MEMBER_ADMITTED || i == P2P_NO_HEIR)
+			continue;
+		rank = 2 * !log->peers[i].is_down + !node->members[slot].is_spoke;
+		if (rank > best_rank)
+		{
+			best_rank = rank;
 			heir = i;
+		}
 	}
 	if (self != P2P_NO_HEIR && heir != P2P_NO_HEIR)
 		transfer_add(node, me, RP_MEMBERSHIP_GIVE, &log->nodes[heir], &log->owners[self].owned);

@@ -333,10 +333,11 @@ tunnel_wait(long timeout_ms)
 		HubChannel *channel = &hub.channels[i];
 
 		if (channel->id != 0)
-			channel->number = rp_linkset_add_socket(
-				hub.set, channel, channel->id, channel->socket,
-				(is_stuck ? 0 : WL_SOCKET_READABLE) |
-					(rp_queue_length(&channel->replies) > 0 ? WL_SOCKET_WRITEABLE : 0));
+			channel->number = rp_linkset_add_socket(hub.set, channel, channel->id, channel->socket,
+													(is_stuck ? 0 : WL_SOCKET_READABLE) |
+														(rp_queue_length(&channel->replies) > 0
+															 ? WL_SOCKET_WRITEABLE
+															 : 0));
 	}
 	rp_linkset_wait(hub.set, timeout_ms);
 

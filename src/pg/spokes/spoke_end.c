@@ -1,6 +1,7 @@
 /*
  * spoke_end.c
- *	  The spoke's end of a tunnel: passes the requests of a hub to this server, and the replies back.
+ *	  The spoke's end of a tunnel: passes the requests of a hub to this server, and the replies
+ *back.
  *
  *	  GREETING --the hub agrees to TUNNEL--> SWITCHING --COPY BOTH--> OPEN
  *	      ^                                      |                     |
@@ -58,9 +59,9 @@ struct RpTunnel
 	RpLink *link;
 	char application_name[NAMEDATALEN + 16];
 	TunnelStage stage;
-	bool is_stuck;    /* libpq has output that the socket does not take yet */
-	bool has_more;    /* a loop has stopped at MAX_ROUNDS */
-	int64 heard_us;   /* monotonic */
+	bool is_stuck;  /* libpq has output that the socket does not take yet */
+	bool has_more;  /* a loop has stopped at MAX_ROUNDS */
+	int64 heard_us; /* monotonic */
 	int64 sent_us;
 	int number; /* in the set; -1 = not in this round */
 	int turn;   /* the channel that sends next */
@@ -403,7 +404,8 @@ segment_take(RpTunnel *tunnel, const char *bytes, int length)
 		channel->credit += RP_TUNNEL_CREDIT;
 		return channel->credit <= RP_TUNNEL_WINDOW;
 	}
-	if (kind != RP_SEGMENT_DATA || (channel == NULL && (channel = channel_open(tunnel, id)) == NULL))
+	if (kind != RP_SEGMENT_DATA ||
+		(channel == NULL && (channel = channel_open(tunnel, id)) == NULL))
 		return false;
 	rp_queue_add(&channel->requests, bytes + r.pos, p2p_reader_left(&r));
 	return (size_t) rp_queue_length(&channel->requests) <= P2P_MAX_MESSAGE;
@@ -429,7 +431,8 @@ request_pass(SpokeChannel *channel)
 		rp_link_send(channel->link, packet.body.bytes, packet.body.length, REPLY_TIMEOUT_MS);
 }
 
-/* Take the replies of a channel's backend for which there is room. The others stay in its socket. */
+/* Take the replies of a channel's backend for which there is room. The others stay in its socket.
+ */
 static void
 channel_continue(SpokeChannel *channel, bool is_ready)
 {

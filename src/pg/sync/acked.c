@@ -226,6 +226,27 @@ rp_acked_lsn(RpNode *node, RpAckKind kind, XLogRecPtr flushed)
 	return Min(lsn, flushed);
 }
 
+bool
+rp_acked_needs_relays(RpNode *node, RpAckKind kind)
+{
+	int connected = 0;
+	bool any_unlinked = false;
+	RpQuorum quorum;
+	Acks acks;
+
+	if (rp_quorum_parse(rp_synchronous_nodes, &quorum) != NULL)
+		return false;
+	LWLockAcquire(&node->lock, LW_SHARED);
+	acks_read(node, kind, &quorum, &acks);
+	for (int i = 0; i < acks.n; i++)
+	{
+		connected += ((volatile RpContact *) &node->contacts->members[acks.slots[i]])->connected;
+		any_unlinked |= node->members[acks.slots[i]].linkage == RP_LINKAGE_NONE;
+	}
+	LWLockRelease(&node->lock);
+	return any_unlinked && connected < acks.needed;
+}
+
 /* Append what commits lack, if these members have not acknowledged all up to last_seq. */
 static void
 lacking_write(const RpNode *node, const Acks *acks, uint64 last_seq, bool captured, StringInfo out)

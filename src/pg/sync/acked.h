@@ -34,6 +34,9 @@ void rp_acked_explain(RpNode *node, RpAckKind kind, XLogRecPtr awaited, StringIn
  */
 bool rp_acked_is_impossible(RpNode *node, RpAckKind kind, int *needed, int *others);
 
+/* Return whether commits wait for members to which this node is to have no link. */
+bool rp_acked_needs_relays(RpNode *node, RpAckKind kind);
+
 /* Return the LSN before which all commits of a leader are chosen, and publish it. */
 XLogRecPtr rp_chosen_lsn(RpNode *node);
 

@@ -197,8 +197,13 @@ commits_hurry(void)
 		if (waits && woken_lsn < flushed && rp_captured_lsn(node) < flushed)
 			rp_worker_wake(node, RP_WORKER_CAPTURE);
 		for (size_t k = 0; k < lengthof(levels); k++)
-			if ((levels[k].waits || levels[k].timed_out) && rp_needs_acks(node, levels[k].kind))
-				rp_acks_await(node, levels[k].kind);
+		{
+			if (!(levels[k].waits || levels[k].timed_out) || !rp_needs_acks(node, levels[k].kind))
+				continue;
+			rp_acks_await(node, levels[k].kind);
+			if (rp_acked_needs_relays(node, levels[k].kind))
+				rp_acks_await(node, RP_ACK_STATE);
+		}
 	}
 	if (waits)
 		woken_lsn = flushed;

@@ -9,6 +9,8 @@
  *
  * If a client waits for transactions of other origins, ACKS are not enough, and members send their
  * signed state. They also send it while a PULL has much data to transfer, which would delay ACKS.
+ * And they send it to a member to which they have no link: a hub passes its wish on
+ * (gossip/spread.c).
  */
 #ifndef RP_NODE_PROGRESS_ACKS_H
 #define RP_NODE_PROGRESS_ACKS_H

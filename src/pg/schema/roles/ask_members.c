@@ -198,8 +198,8 @@ neighbors_take(RpNode *node, StringInfo asked)
 		bool is_linked = contact->connected ||
 						 (contact->connect_failed_at == 0 && !rp_peer_is_blocked(member->name));
 
-		if (member->status != RP_MEMBER_ADMITTED || member->linkage == RP_LINKAGE_NONE || !is_linked ||
-			is_asked(asked, &member->origin.id))
+		if (member->status != RP_MEMBER_ADMITTED || member->linkage == RP_LINKAGE_NONE ||
+			!is_linked || is_asked(asked, &member->origin.id))
 			continue;
 		calls = lappend(calls, palloc_object(RpPeerCall));
 		rp_peer_call_set(node, slot, llast(calls));
