@@ -1,7 +1,7 @@
-# A group grows: a node warns before its connections run out, and heartbeats stay small.
+# A group grows: a node warns before its connections run out, and gossip stays small.
 #
 # Heartbeats are made frequent, so that they are most of the requests. Then the average reply must be
-# smaller than one digest of the group.
+# smaller than one digest of the group. The same must hold if each state is new.
 use strict;
 use warnings;
 
@@ -36,6 +36,22 @@ ok( $g->wait_until(
 			return $bytes < $DIGEST_ENTRY * $g->names;
 		}),
 	'most replies of an idle node have no digest');
+
+$g->sql('b', 'CREATE TABLE sale (id uuid PRIMARY KEY DEFAULT gen_random_uuid())');
+$g->sync;
+ok( $g->wait_until(
+		sub {
+			$g->sql('a', 'SELECT replp2p.stat_reset()');
+			$g->wait_until(
+				sub {
+					$g->sql('b', 'INSERT INTO sale DEFAULT VALUES');
+					return $g->sql('a', 'SELECT requests_served FROM replp2p.stat_server') > 60;
+				});
+			my $bytes = $g->sql('a', 'SELECT bytes_sent / requests_served FROM replp2p.stat_server');
+			note "$bytes bytes for each reply";
+			return $bytes < $DIGEST_ENTRY * $g->names;
+		}),
+	'replies stay as small while a node writes');
 
 $g->set('b', 'superuser_reserved_connections', 20);
 $g->restart('b', 'fast');

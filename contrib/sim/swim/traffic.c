@@ -506,6 +506,30 @@ logs_make(Group *group, Node *node)
 		node->own.oldest.entries[i].seq -= random_chance(&group->random, 10) ? 300 : 900;
 }
 
+/* Let each session of a node carry a digest and a state, as it has if it is not new. */
+static void
+sessions_warm(Group *group, Node *node)
+{
+	static const P2pGossip empty;
+	static P2pGossip all;
+
+	for (int i = 0; i < group->load.nodes; i++)
+		state_hear(group, node, &group->nodes[i].own);
+	p2p_spread_answer(held_by(group, node), &node->own.node, &empty, &all);
+	all.nstates = 1;
+	for (int i = 0; i < group->load.nodes; i++)
+	{
+		Link *link = node->links[i];
+
+		if (link == NULL)
+			continue;
+		(void) message_send(group, link, P2P_MSG_GOSSIP, &all);
+		(void) message_receive(group, &group->nodes[i], &link->request);
+		(void) message_send(group, link, P2P_MSG_GOSSIP_REPLY, &all);
+		(void) message_receive(group, node, &link->reply);
+	}
+}
+
 /* Free a node, and return what it has seen. */
 static NodeTraffic
 node_end(const Group *group, Node *node)
@@ -544,6 +568,8 @@ traffic_run(const Load *load)
 		logs_make(&group, &group.nodes[i]);
 		publish(&group, i);
 	}
+	for (int i = 0; i < load->nodes; i++)
+		sessions_warm(&group, &group.nodes[i]);
 	for (; group.now < END; group.now += STEP)
 	{
 		for (; rows < group.now * load->rows / SECOND; rows++)
