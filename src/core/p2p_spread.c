@@ -5,11 +5,11 @@
  * Each state should reach each member once. So its author delivers it, and other members send it
  * only to a partner whose digest has just shown that it is missing:
  *
- *	  brief exchange	A node sends its new state to all partners. The digests cover only this
- *node. full exchange		The digests cover all members, and the reply has the states that the
- *client lacks. The failure detector begins three in each interval (p2p_swim.h). follow-up
- *If a full reply shows that the server lacks states, the client sends them at once. A moment later,
- *the server would have some of them from their authors.
+ * - In a brief exchange, a node sends its new state to a partner. The digests cover only this node.
+ * - In a full exchange, the digests cover all members, and the reply has the states that the client
+ *   lacks. The failure detector begins three in each interval (p2p_swim.h).
+ * - If a full reply shows that the server lacks states, the client sends them at once. A moment
+ *   later, the server would have some of them from their authors.
  *
  * A node needs relays if it has no link to some live member. It then asks for states three more
  * times in each interval, and one partner at a time, since two would reply with the same states. It

@@ -4,9 +4,9 @@
  *
  * On the control link GOSSIP is sent whenever the failure detector chooses the peer
  * (membership/detector.h), and when there are states to send or to ask for (spread.c). On the poll
- *link, a PULL is always waiting at the peer. It would delay any other message, which is why there
- *are two links. A member counts as reachable, and is asked for batches, only after a valid answer
- *on its control link.
+ * link, a PULL is always waiting at the peer. It would delay any other message, which is why there
+ * are two links. A member counts as reachable, and is asked for batches, only after a valid answer
+ * on its control link.
  *
  *	  control:  open -> GOSSIP -> reply: heard -> ... -> fails: not heard
  *	  poll:     (heard) open -> (the plan wants something) PULL -> reply, reply ... -> PULL ...
