@@ -3,7 +3,7 @@
  *	  Does the same work for several members at once, each in a thread.
  *
  * A login takes about ten round trips, and a member that is down takes seconds. One after the
- *other, 16 distant members would take half a minute.
+ * other, 16 distant members would take half a minute.
  *
  * Only the main thread calls exit(), because the libraries clean up what other threads still use.
  */

@@ -11,8 +11,8 @@
  * already, and each member says whether it has a link to a further one. Such members are then asked
  * to pass the request on, one after the other: at once, they would ask a further member once for
  * each path to it. So the request reaches every member whose changes reach the origin. A member
- *that is down does not answer. If it has an unrelated role of the name, its apply worker stops
- *later (roles.c: rp_roles_guard()).
+ * that is down does not answer. If it has an unrelated role of the name, its apply worker stops
+ * later (roles.c: rp_roles_guard()).
  *
  * A member with protocol version 1 always passes the request on.
  *
