@@ -11,7 +11,9 @@
  *	  report	 report the written rows to the server's statistics
  *
  * The worker wakes up when settling or reporting is due. Forgetting is done when the worker is
- * awake for another reason, in an idle worker every IDLE_WAIT_MS (apply.c).
+ * awake for another reason, in an idle worker every IDLE_WAIT_MS (apply.c). But indexes that
+ * have spilled into files are checked every second, so that the files go soon after a member has
+ * returned.
  *
  * Called by apply.c, outside of a transaction.
  */
@@ -37,23 +39,28 @@
 #include "membership/release.h"
 #include "node/progress/leadership.h"
 #include "node/progress/progress.h"
+#include "node/subjects/stats.h"
 #include "schema/closure/confirm.h"
 #include "schema/late_rows/relax.h"
 #include "schema/late_rows/translate.h"
 #include "schema/run/pending.h"
 #include "schema/run/seen.h"
 #include "support/monotonic.h"
+#include "support/spill.h"
 #include "tables/dropped.h"
 #include "versions/key_index.h"
 #include "versions/log_lookup.h"
 
 #define CHECK_INTERVAL_MS 1000
 #define FORGET_INTERVAL_MS 60000
+/* A sweep reads all that is kept. The pause after it is at least so many times as long. */
+#define SWEEP_PAUSE_FACTOR 20
 
 static void dropped_forget(RpNode *node);
 static void handlers_settle(RpNode *node);
 static void schema_upkeep(RpNode *node);
 static void sets_sweep(RpNode *node, const uint64 *stable, int n);
+static void forget(RpNode *node);
 static void indexes_drop_stable(RpNode *node);
 static void former_members_upkeep(RpNode *node);
 static void stats_report(void);
@@ -69,7 +76,7 @@ rp_apply_upkeep(RpNode *node)
 	schema_upkeep(node);
 	rp_unverified_add_unread();
 	dropped_forget(node);
-	indexes_drop_stable(node);
+	forget(node);
 	former_members_upkeep(node);
 	rp_pool_upkeep();
 	rp_read_ahead_upkeep();
@@ -177,23 +184,43 @@ sets_sweep(RpNode *node, const uint64 *stable, int n)
 	CommitTransactionCommand();
 }
 
-/*
- * Drop what is stable from all indexes, if more is stable than the last time, and prune the
- * conflict history.
- */
+/* Drop what is no longer needed, if that is due. */
+static void
+forget(RpNode *node)
+{
+	static int64 forget_us = 0;
+	static int64 sweep_us = 0;
+	int64 now = rp_monotonic_us();
+	bool is_due = now >= forget_us;
+
+	if ((is_due || rp_spill_file_bytes() > 0) && now >= sweep_us)
+	{
+		indexes_drop_stable(node);
+		sweep_us = now + Max((rp_monotonic_us() - now) * SWEEP_PAUSE_FACTOR,
+							 CHECK_INTERVAL_MS * INT64CONST(1000));
+	}
+	if (is_due)
+	{
+		forget_us = now + FORGET_INTERVAL_MS * INT64CONST(1000);
+		rp_concurrent_rows_sweep();
+		StartTransactionCommand();
+		rp_conflict_prune();
+		CommitTransactionCommand();
+	}
+	if (pg_atomic_read_u64(&node->stats->spilled_bytes) != rp_spill_file_bytes())
+		pg_atomic_write_u64(&node->stats->spilled_bytes, rp_spill_file_bytes());
+	if (rp_spill_file_bytes() > 0)
+		rp_apply_wake_by(sweep_us);
+}
+
+/* Drop what is stable from all indexes, if more is stable than the last time. */
 static void
 indexes_drop_stable(RpNode *node)
 {
-	static int64 forgot_us = 0;
 	static uint64 swept[RP_MAX_MEMBERS];
-	int64 now = rp_monotonic_us();
 	uint64 stable[RP_MAX_MEMBERS];
 	int n = node->nmembers;
 
-	if (forgot_us != 0 && now < forgot_us + FORGET_INTERVAL_MS * INT64CONST(1000))
-		return;
-	forgot_us = now;
-	rp_concurrent_rows_sweep();
 	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = 0; slot < n; slot++)
 		stable[slot] = rp_droppable_seq(node, slot);
@@ -201,15 +228,12 @@ indexes_drop_stable(RpNode *node)
 	if (memcmp(stable, swept, sizeof(uint64) * n) != 0 && !rp_handlers_unsettled(node) &&
 		!rp_column_values_are_owed())
 	{
+		rp_concurrent_rows_drop_stable(stable, n);
 		rp_keyindex_sweep(stable, n);
 		sets_sweep(node, stable, n);
 		rp_siblings_sweep();
 		memcpy(swept, stable, sizeof(uint64) * n);
 	}
-
-	StartTransactionCommand();
-	rp_conflict_prune();
-	CommitTransactionCommand();
 }
 
 /*

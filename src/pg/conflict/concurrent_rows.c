@@ -15,7 +15,8 @@
  * This rule (p2p_bag.h) needs only the transactions that are concurrent with the one being applied.
  * Those transactions are not stable, so the logs have them. The index is built from the logs when
  * it is first needed, and only for tables from which another node deletes. So a table that only
- * gets inserts costs nothing.
+ * gets inserts costs nothing. A member that returns is concurrent with all that it has missed, so
+ * the index is in a spill (support/spill.h).
  *
  * The index covers a range of each log, and each range grows at its end. Each query counts only the
  * transactions that are applied at its time, so an abort does not affect the index. The index is
@@ -35,7 +36,7 @@
 #include "conflict/concurrent_rows.h"
 #include "node/progress/progress.h"
 #include "server/callbacks.h"
-#include "support/hash_table.h"
+#include "support/spill_table.h"
 #include "versions/log_pass.h"
 #include "wal/barrier.h"
 
@@ -84,11 +85,11 @@ typedef struct ConcurrentIndex
 	MemoryContext memory;
 	RpNode *node;
 	int nmembers;
-	bool stale;    /* the next query must discard the index */
-	bool used;     /* since the last sweep */
-	List *tables;  /* OIDs */
-	List *unclear; /* OIDs of the tables that were changed while they had a key */
-	HTAB *entries;
+	bool stale;           /* the next query must discard the index */
+	bool used;            /* since the last sweep */
+	List *tables;         /* OIDs */
+	List *unclear;        /* OIDs of the tables that were changed while they had a key */
+	RpSpillTable entries; /* its spill also has their changes and deps */
 	Range ranges[RP_MAX_MEMBERS];
 	Bounds bounds;         /* of the last query */
 	P2pVersion truncated;  /* of the last query */
@@ -184,6 +185,27 @@ rp_concurrent_rows_sweep(void)
 		recent->used = false;
 }
 
+/* No query needs a stable transaction. As above, at most half of the index must be built again. */
+void
+rp_concurrent_rows_drop_stable(const uint64 *stable_by_slot, int nslots)
+{
+	uint64 all = 0;
+	uint64 needed = 0;
+
+	if (recent == NULL)
+		return;
+	for (int slot = 0; slot < Min(recent->nmembers, nslots); slot++)
+	{
+		const Range *range = &recent->ranges[slot];
+
+		all += range->last_seq - range->after_seq;
+		needed +=
+			range->last_seq - Min(Max(stable_by_slot[slot], range->after_seq), range->last_seq);
+	}
+	if (needed <= all / 2)
+		recent_forget();
+}
+
 /* Read what a query needs into the index, and return the entry for the query's values, or NULL. */
 static Entry *
 entry_find(const RpConcurrentQuery *query)
@@ -208,7 +230,7 @@ entry_find(const RpConcurrentQuery *query)
 		recent->truncated = query->truncated;
 	}
 	recent->used = true;
-	return hash_search(recent->entries, &key, HASH_FIND, NULL);
+	return rp_spill_table_find(&recent->entries, &key);
 }
 
 /* Return whether the last query covers this change. */
@@ -308,8 +330,7 @@ recent_begin(const RpConcurrentQuery *query, const Bounds *bounds)
 	made->nmembers = made->node->nmembers;
 	made->generation = 1;
 	made->tables = list_append_unique_oid(recent ? list_copy(recent->tables) : NIL, query->relid);
-	made->entries =
-		rp_hash_make("replp2p concurrent rows", memory, 256, sizeof(EntryKey), sizeof(Entry));
+	made->entries = (RpSpillTable) {rp_spill_make(), sizeof(EntryKey), sizeof(Entry)};
 	for (int slot = 0; slot < made->nmembers; slot++)
 		made->ranges[slot].after_seq = made->ranges[slot].last_seq = bounds->after_seq[slot];
 	MemoryContextSwitchTo(old);
@@ -320,8 +341,10 @@ recent_begin(const RpConcurrentQuery *query, const Bounds *bounds)
 static void
 recent_forget(void)
 {
-	if (recent != NULL)
-		MemoryContextDelete(recent->memory);
+	if (recent == NULL)
+		return;
+	rp_spill_destroy(recent->entries.spill);
+	MemoryContextDelete(recent->memory);
 	recent = NULL;
 }
 
@@ -408,7 +431,7 @@ transaction_begin(const RpPassItem *item)
 						 ? 0
 						 : p2p_vector_get(item->deps, &recent->node->members[slot].origin);
 	if (recent->deps == NULL || memcmp(recent->deps, deps, size) != 0)
-		recent->deps = memcpy(palloc(size), deps, size);
+		recent->deps = memcpy(rp_spill_alloc(recent->entries.spill, size), deps, size);
 }
 
 /* Return the change of an entry that belongs to the transaction of an item, or NULL. */
@@ -427,17 +450,20 @@ row_note(const RpPassItem *item, const P2pValue *values, bool is_insert)
 {
 	EntryKey key = {.relid = rp_pass_relid(item->table)};
 	Entry *entry;
-	bool found;
 
 	if (!rp_pass_values_hash(item, values, &key.hash))
 		return;
-	entry = hash_search(recent->entries, &key, HASH_ENTER, &found);
-	if (!found)
-		*entry = (Entry) {key, 0, 1, MemoryContextAlloc(recent->memory, sizeof(Change)), 0, 0};
+	entry = rp_spill_table_find(&recent->entries, &key);
+	if (entry == NULL)
+		entry = rp_spill_table_add(&recent->entries, &key);
 	if (change_of(entry, item) == NULL)
 	{
 		if (entry->n == entry->room)
-			entry->changes = repalloc_huge(entry->changes, sizeof(Change) * (entry->room *= 2));
+		{
+			entry->room = Max(entry->room * 2, 1);
+			entry->changes = rp_spill_move(recent->entries.spill, entry->changes,
+										   sizeof(Change) * entry->n, sizeof(Change) * entry->room);
+		}
 		entry->changes[entry->n++] =
 			(Change) {{item->version.slot, item->version.seq, recent->deps, 0, 0},
 					  item->version.stamp};
@@ -452,14 +478,12 @@ row_note(const RpPassItem *item, const P2pValue *values, bool is_insert)
 static void
 truncate_note(const RpPassItem *item, Oid relid)
 {
-	HASH_SEQ_STATUS status;
-	Entry *entry;
+	Entry *entry = NULL;
 
 	if (item->version.slot != recent->reading.slot || item->version.seq != recent->reading.seq ||
 		!list_member_oid(recent->written, relid))
 		return;
-	hash_seq_init(&status, recent->entries);
-	while ((entry = hash_seq_search(&status)) != NULL)
+	while ((entry = rp_spill_table_next(&recent->entries, entry)) != NULL)
 	{
 		/* the transaction is still being read, so its change is the last one of an entry */
 		if (entry->key.relid == relid && change_of(entry, item) != NULL)

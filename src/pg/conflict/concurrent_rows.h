@@ -47,5 +47,7 @@ uint32 rp_concurrent_survivors(const RpConcurrentQuery *query);
  * periodically, between transactions.
  */
 void rp_concurrent_rows_sweep(void);
+/* Free the index if most of its transactions are stable. Call outside of a transaction. */
+void rp_concurrent_rows_drop_stable(const uint64 *stable_by_slot, int nslots);
 
 #endif /* RP_CONFLICT_CONCURRENT_ROWS_H */

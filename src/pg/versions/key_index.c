@@ -23,25 +23,20 @@
  *
  * A key is represented by a 128-bit hash, computed with the hash functions of its types. So values
  * that compare equal are the same key, even if their bytes differ. Each entry takes 40 bytes, even
- * if it is empty. If the index needs 64 MB or more, it is in a mapped, unlinked file. So a peer
- * that is down for a day costs disk space and not memory.
+ * if it is empty. The index is in a spill (support/spill.h). So a peer that is down for a day costs
+ * disk space and not memory.
  *
  * Only the apply worker fills this index. In other processes it stays empty (apply/parallel.c).
  */
 #include "postgres.h"
 
-#include <fcntl.h>
-#include <sys/mman.h>
-#include <unistd.h>
-
 #include "access/xact.h"
-#include "storage/fd.h"
 #include "storage/ipc.h"
 #include "utils/memutils.h"
 
 #include "node/workers/worker.h"
-#include "support/directory.h"
 #include "support/hash_table.h"
+#include "support/spill_table.h"
 #include "versions/key_index.h"
 #include "versions/log_pass.h"
 #include "wal/commit_group_note.h"
@@ -55,9 +50,6 @@ typedef struct KeyEntry
 	bool is_row;
 	char status; /* used by simplehash */
 } KeyEntry;
-
-static void *index_allocate(void *unused, Size size);
-static void index_free(void *unused, void *pointer);
 
 #define SH_PREFIX keys
 #define SH_ELEMENT_TYPE KeyEntry
@@ -77,88 +69,50 @@ typedef struct TruncateEntry
 	RpSlotVersion version;
 } TruncateEntry;
 
-#define MAPPED_FROM ((Size) 64 * 1024 * 1024)
-#define MAPPED_FILE "keyindex.tmp"
+#define FIRST_KEYS 256
+/* The index shrinks when less than one in so many of its entries is used. */
+#define SPARSE 16
 
+static RpSpill *memory = NULL;            /* of the next two */
 static keys_hash *keys = NULL;            /* the versions of keys; NULL until the first one */
 static keys_hash *revealed = NULL;        /* see rp_keyindex_reveal(); NULL while it is empty */
 static HTAB *truncates = NULL;            /* TruncateEntry by table; NULL until the first one */
 static uint64 swept_seqs[RP_MAX_MEMBERS]; /* by slot: the argument of the last sweep */
 static bool has_rows = false;             /* `keys` may have versions of copied rows */
 
+static void keys_shrink(void);
 static bool wrote_visit(const RpPassItem *item, void *arg);
 
-/*
- * The memory of the hash table. Large pieces are mapped from an unlinked file in the database's
- * folder. A header before each piece tells how to free it.
- *
- * The file has no holes, or else a full disk would crash the server when the memory is written to.
- * Every failure is FATAL, because the hash table has already noted its new size.
- */
-typedef struct PieceHeader
-{
-	Size mapped; /* length of the mapping; 0 = from palloc */
-	Size padding;
-} PieceHeader;
-
-static void *
-index_allocate(void *unused, Size size)
-{
-	PieceHeader *piece;
-	Size whole = size + sizeof(PieceHeader);
-
-	if (whole < MAPPED_FROM)
-	{
-		piece = MemoryContextAllocExtended(TopMemoryContext, whole,
-										   MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO | MCXT_ALLOC_NO_OOM);
-		if (piece == NULL)
-			ereport(FATAL, errcode(ERRCODE_OUT_OF_MEMORY),
-					errmsg("out of memory for the key index"));
-		piece->mapped = 0;
-	}
-	else
-	{
-		char *path = psprintf("%s/" MAPPED_FILE, rp_directory_path(rp_this_node()->dboid));
-		int fd = BasicOpenFile(path, O_RDWR | O_CREAT | O_TRUNC | PG_BINARY);
-		int result = fd < 0 || unlink(path) != 0 ? errno : EINTR;
-
-		while (result == EINTR)
-			result = posix_fallocate(fd, 0, (off_t) whole);
-		errno = result;
-		if (result != 0)
-			ereport(FATAL, errcode_for_file_access(),
-					errmsg("could not create file \"%s\" for the key index: %m", path));
-		piece = mmap(NULL, whole, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-		close(fd);
-		if (piece == MAP_FAILED)
-			ereport(FATAL, errcode(ERRCODE_OUT_OF_MEMORY),
-					errmsg("could not map the key index of %zu bytes: %m", whole));
-		piece->mapped = whole;
-	}
-	return piece + 1;
-}
-
-static void
-index_free(void *unused, void *pointer)
-{
-	PieceHeader *piece = (PieceHeader *) pointer - 1;
-
-	if (piece->mapped > 0)
-		munmap(piece, piece->mapped);
-	else
-		pfree(piece);
-}
-
+/* A failure ends the worker, because the hash table has already noted its new size. */
 static inline void *
 keys_allocate(keys_hash *type, Size size)
 {
-	return index_allocate(type, size);
+	void *volatile entries = NULL;
+
+	PG_TRY();
+	{
+		if (memory == NULL)
+			memory = rp_spill_make();
+		entries = rp_spill_alloc(memory, size);
+	}
+	PG_CATCH();
+	{
+		ErrorData *error;
+
+		MemoryContextSwitchTo(TopMemoryContext);
+		error = CopyErrorData();
+		FlushErrorState();
+		error->elevel = FATAL;
+		ThrowErrorData(error);
+	}
+	PG_END_TRY();
+	return entries;
 }
 
 static inline void
 keys_free(keys_hash *type, void *pointer)
 {
-	index_free(type, pointer);
+	rp_spill_free(pointer);
 }
 
 int
@@ -188,7 +142,7 @@ keyindex_put(keys_hash **index, RpKeyHash key, const RpSlotVersion *version, boo
 
 	Assert(version->slot < RP_MAX_MEMBERS);
 	if (*index == NULL)
-		*index = keys_create(TopMemoryContext, 256, NULL);
+		*index = keys_create(TopMemoryContext, FIRST_KEYS, NULL);
 	entry = keys_insert(*index, key, &found);
 	if (found)
 	{
@@ -464,6 +418,8 @@ rp_keyindex_sweep(const uint64 *stable_by_slot, int nslots)
 		else
 			has_rows |= entry->is_row;
 	}
+	if (keys != NULL)
+		keys_shrink();
 	if (truncates == NULL)
 		return;
 	hash_seq_init(&tables, truncates);
@@ -473,6 +429,33 @@ rp_keyindex_sweep(const uint64 *stable_by_slot, int nslots)
 			truncate->version.seq <= stable_by_slot[truncate->version.slot])
 			hash_search(truncates, &truncate->table, HASH_REMOVE, NULL);
 	}
+}
+
+/* Free the memory that the index no longer needs. The server's hash table can only grow. */
+static void
+keys_shrink(void)
+{
+	uint32 enough = Max(keys->members * 2, FIRST_KEYS);
+
+	if (keys->members == 0)
+	{
+		keys_destroy(keys);
+		keys = NULL;
+	}
+	else if (enough < keys->size / SPARSE || rp_spill_should_move(keys->data))
+	{
+		keys_hash *smaller = keys_create(TopMemoryContext, enough, NULL);
+		keys_iterator scan;
+		KeyEntry *entry;
+		bool found;
+
+		keys_start_iterate(keys, &scan);
+		while ((entry = keys_iterate(keys, &scan)) != NULL)
+			*keys_insert(smaller, entry->key, &found) = *entry;
+		keys_destroy(keys);
+		keys = smaller;
+	}
+	rp_spill_trim(memory);
 }
 
 /*
@@ -515,29 +498,29 @@ typedef struct Rewrite
 
 void (*rp_keyindex_rewrites_load)(void) = NULL;
 
-static HTAB *rewrites = NULL; /* Rewrite */
+static RpSpillTable rewrites; /* Rewrite */
 
 void
 rp_keyindex_rewrite_note(Oid table, TransactionId xid)
 {
-	if (rewrites == NULL)
-		rewrites = rp_hash_make("replp2p rewrites", TopMemoryContext, 16, sizeof(Rewrite),
-								sizeof(Rewrite));
-	(void) hash_search(rewrites, &(Rewrite) {table, xid}, HASH_ENTER, NULL);
+	if (rewrites.spill == NULL)
+		rewrites = (RpSpillTable) {rp_spill_make(), sizeof(Rewrite), sizeof(Rewrite)};
+	if (!rp_keyindex_is_rewritten(table, xid))
+		(void) rp_spill_table_add(&rewrites, &(Rewrite) {table, xid});
 }
 
 void
 rp_keyindex_rewrites_forget(void)
 {
-	hash_destroy(rewrites);
-	rewrites = NULL;
+	if (rewrites.spill != NULL)
+		rp_spill_destroy(rewrites.spill);
+	rewrites = (RpSpillTable) {0};
 }
 
 bool
 rp_keyindex_is_rewritten(Oid table, TransactionId xid)
 {
-	return rewrites != NULL &&
-		   hash_search(rewrites, &(Rewrite) {table, xid}, HASH_FIND, NULL) != NULL;
+	return rp_spill_table_find(&rewrites, &(Rewrite) {table, xid}) != NULL;
 }
 
 /* The search of rp_keyindex_wrote(). */

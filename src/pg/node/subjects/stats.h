@@ -25,6 +25,8 @@ typedef struct RpNodeStats
 	pg_atomic_uint64 refused_strangers; /* sessions whose key is not a member's */
 	pg_atomic_uint64 refused_messages;  /* malformed, replayed, forged or too large */
 	pg_atomic_uint64 refused_batches;
+	/* the present size of the apply worker's files (support/spill.h); it is not reset */
+	pg_atomic_uint64 spilled_bytes;
 } RpNodeStats;
 
 #endif /* RP_NODE_SUBJECTS_STATS_H */
