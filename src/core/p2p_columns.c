@@ -3,9 +3,8 @@
  *	  The rule of the conflict handler by_column. The header explains it, and
  *	  contrib/sim/exhaustive tries it in every order of events.
  *
- * While a member is down, a set has one version for each write of its row, and each arriving
- * version looks at all of them. Most have changed only columns that a greater one has decided. A
- * test of a few bytes passes over these.
+ * Most versions have changed only columns that a greater one has decided. A test of a few bytes
+ * passes over these.
  */
 #include "p2p_columns.h"
 

@@ -34,11 +34,11 @@
  * but a lesser epoch would then count again at the next insert, but only on the nodes that have not
  * dropped it yet.
  *
- * Speed. Nearly all sets have a few versions. But while a member is down, the set of a counter that
- * is updated often has one version for each write. So the versions are sorted by (version, step). A
- * new version has to be compared only with uncovered versions: if a covered version has the new one
- * in its past, so does the version that covers it. The uncovered versions and the place of the new
- * one are near the end. So a search starts at the end and stops when it has seen all uncovered
+ * Speed. Nearly all sets have a few versions (p2p_archive.h). But one transaction can write a key
+ * many times, and an archive is a set, too. So the versions are sorted by (version, step). A new
+ * version has to be compared only with uncovered versions: if a covered version has the new one in
+ * its past, so does the version that covers it. The uncovered versions and the place of the new one
+ * are near the end. So a search starts at the end and stops when it has seen all uncovered
  * versions. The search for a restart stops in the same way.
  *
  * Called by the apply worker, which holds the lock of the row.

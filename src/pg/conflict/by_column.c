@@ -5,7 +5,7 @@
  * core/p2p_columns.h has the rule. It needs three things:
  *
  *	  - The columns that each version has changed (changed_columns.c).
- *	  - Covered versions. The key sets keep them (key_set.c).
+ *	  - Covered versions. The key sets and their archives keep them (key_set.c).
  *	  - Stable versions, until those that are concurrent with them are stable, too.
  *		membership/stability.c delays stability for that. So the change logs keep them, also for a
  *		restart and for a node that joins.
@@ -27,6 +27,8 @@
 #include "utils/datum.h"
 #include "utils/rel.h"
 
+#include "p2p_archive.h"
+
 #include "conflict/by_column.h"
 #include "conflict/key_set.h"
 #include "conflict/merge_columns.h"
@@ -35,12 +37,14 @@
 #include "support/settings.h"
 #include "support/time_limit.h"
 
-static P2pColumnBits changed_by(const P2pKeyVersion *version);
+static P2pKeySet set_with_recalled(const RpTrackedKey *t, int natts);
 static bool column_take(RpImage *row, const RpImage *from, Form_pg_attribute att);
 static bool row_may_be_rejected(const RpOpenRelation *open);
 static void row_try(void *arg);
 static void index_try(Relation index, TupleTableSlot *row, EState *estate);
 static bool crosses_counter_change(const RpTrackedKey *t, const RpColumnMerge *merge);
+static bool is_across(const P2pKeyVersion *other, const P2pKeyVersion *newcomer,
+					  const RpColumnMerge *merge);
 
 void
 rp_by_column_merge(RpTrackedKey *t)
@@ -48,6 +52,7 @@ rp_by_column_merge(RpTrackedKey *t)
 	TupleDesc desc = RelationGetDescr(t->open->rel);
 	const P2pKeyVersion **sources = palloc_array(const P2pKeyVersion *, desc->natts);
 	RpImage *whole = rp_image_copy(t->row, desc->natts);
+	P2pKeySet set = set_with_recalled(t, desc->natts);
 	bool differs = false;
 
 	for (int m = 0; m < t->handlers->nmerges; m++)
@@ -55,8 +60,8 @@ rp_by_column_merge(RpTrackedKey *t)
 		if (crosses_counter_change(t, &t->handlers->merges[m]))
 			rp_unverified_add(t->open->map->relid);
 	}
-	p2p_columns_choose(t->set, (P2pSiblings) {t->siblings, t->nsiblings}, changed_by, sources,
-					   desc->natts);
+	p2p_columns_choose(&set, (P2pSiblings) {t->siblings, t->nsiblings}, rp_keyversion_changed,
+					   sources, desc->natts);
 	for (int a = 0; a < desc->natts; a++)
 	{
 		Form_pg_attribute att = TupleDescAttr(desc, a);
@@ -78,11 +83,30 @@ rp_by_column_merge(RpTrackedKey *t)
 	t->merged = t->message == NULL && (t->merged || differs);
 }
 
-/* Callback of p2p_columns_choose(). */
-static P2pColumnBits
-changed_by(const P2pKeyVersion *version)
+/* Return the key's set, or a copy of it that also has the archived versions which matter now. */
+static P2pKeySet
+set_with_recalled(const RpTrackedKey *t, int natts)
 {
-	return ((const RpKeyPayload *) version->payload)->changed;
+	P2pKeySet set = *t->set;
+	uint32 narchives;
+	const P2pKeySet *archives = rp_keyset_archives(t->set, &narchives);
+	const P2pKeyVersion **recalled = palloc_array(const P2pKeyVersion *, natts);
+
+	for (uint32 a = 0; a < narchives; a++)
+	{
+		uint32 n =
+			p2p_archive_recall(&archives[a], t->set, (P2pSiblings) {t->siblings, t->nsiblings},
+							   rp_keyversion_changed, recalled);
+
+		if (n == 0)
+			continue;
+		set.capacity = set.count + n;
+		set.versions = memcpy(palloc_array(P2pKeyVersion, set.capacity), set.versions,
+							  sizeof(P2pKeyVersion) * set.count);
+		for (uint32 i = 0; i < n; i++)
+			(void) p2p_keyset_add(&set, recalled[i]);
+	}
+	return set;
 }
 
 /* Set a column of row to that of another one. Return whether it had a different value. */
@@ -171,6 +195,8 @@ static bool
 crosses_counter_change(const RpTrackedKey *t, const RpColumnMerge *merge)
 {
 	const P2pKeyVersion *newcomer;
+	uint32 narchives;
+	const P2pKeySet *archives = rp_keyset_archives(t->set, &narchives);
 
 	if (merge->kind != RP_MERGE_COUNTER || t->newcomer < 0 ||
 		(merge->made.settled && merge->next == NULL))
@@ -178,12 +204,25 @@ crosses_counter_change(const RpTrackedKey *t, const RpColumnMerge *merge)
 	newcomer = &t->set->versions[t->newcomer];
 	for (uint32 i = 0; i < t->set->count; i++)
 	{
-		const P2pKeyVersion *other = &t->set->versions[i];
-
-		if (!p2p_keyversion_in_past(other, newcomer) &&
-			p2p_version_compare(&other->epoch, &newcomer->epoch) == 0 &&
-			rp_merge_is_seen(merge, other) != rp_merge_is_seen(merge, newcomer))
+		if (is_across(&t->set->versions[i], newcomer, merge))
 			return true;
 	}
+	for (const P2pKeySet *archive = archives; archive < archives + narchives; archive++)
+	{
+		for (uint32 i = archive->count;
+			 i-- > 0 && !p2p_keyversion_in_past(&archive->versions[i], newcomer);)
+		{
+			if (is_across(&archive->versions[i], newcomer, merge))
+				return true;
+		}
+	}
 	return false;
+}
+
+static bool
+is_across(const P2pKeyVersion *other, const P2pKeyVersion *newcomer, const RpColumnMerge *merge)
+{
+	return !p2p_keyversion_in_past(other, newcomer) &&
+		   p2p_version_compare(&other->epoch, &newcomer->epoch) == 0 &&
+		   rp_merge_is_seen(merge, other) != rp_merge_is_seen(merge, newcomer);
 }

@@ -22,10 +22,11 @@
  * and a transaction that has not seen a covered version has not seen the covering one either. So
  * the winner, the siblings and the conflicts that are reported stay the same. The greatest
  * delete is kept. Column merges need covered versions, since a counter sums them, too. by_column
- * needs to know which columns they have changed.
+ * needs to know which columns they have changed. In their tables, covered versions move to the
+ * archives of the set (core/p2p_archive.h). That needs memory, so it is done before a version is
+ * added, and not after a commit.
  *
- * In other tables, memory therefore grows with the number of recently written keys (about 300 bytes
- * each), not with the number of writes.
+ * All that grows with the number of keys or writes is in a spill (support/spill.h).
  *
  * A truncate is a version of every key of its table. The table keeps its truncates in a set of
  * their own, and each new key set begins with them. A truncate replaces the earlier deletes of its
@@ -53,6 +54,7 @@
 #include "conflict/version_set.h"
 #include "node/workers/worker.h"
 #include "support/hash_table.h"
+#include "support/spill_table.h"
 
 /* An entry of sibling_keys. All of it is the hash key, so it has no padding. */
 typedef struct SiblingKey
@@ -102,35 +104,38 @@ static dlist_head touched = DLIST_STATIC_INIT(touched);
 static dlist_head taken = DLIST_STATIC_INIT(taken);
 
 /* The keys that have rows in the view siblings, and perhaps others. */
-static HTAB *sibling_keys = NULL;
+static RpSpillTable sibling_keys;
 
 static KeyTable *table_of(Oid relid);
 static void table_epochs_follow(KeyTable *table);
+static void set_epochs_compute(const KeyTable *table, P2pKeySet *set);
 static void table_merges_follow(KeyTable *table);
 static P2pVersion epoch_of(const KeyTable *table, const P2pKeyVersion *version);
 static void table_drop(KeyTable *table);
 static KeyEntry *entry_of(Oid relid, RpKeyHash key);
+static void entry_sweep(KeyEntry *entry, const P2pVector *stable);
 static void entry_drop(KeyEntry *entry);
 static void entry_touch(KeyEntry *entry);
 static void set_put(RpVersionSet *in, const P2pKeyVersion *version, RpSharedDeps *deps,
 					const RpKeyPayload *payload);
+static bool needs_covered(const KeyTable *table);
+static void set_archive(RpVersionSet *in, const P2pKeyVersion *next);
 static void set_prune(RpVersionSet *in);
 static void pending_note(RpVersionSet *in, const P2pDot *dot);
 static void truncate_put(Oid relid, const P2pKeyVersion *version, const P2pVector *deps,
 						 bool pending);
 static int slot_of(const P2pKeyVersion *version);
 static void siblings_touch(Oid relid);
+static void siblings_settle(void);
 
-/* Return the KeyEntry of each key. Entries do not move. */
-static HTAB *
+/* Return the KeyEntry of each key. Only a sweep moves entries. */
+static RpSpillTable *
 all_entries(void)
 {
-	static HTAB *entries = NULL;
+	static RpSpillTable entries = {NULL, sizeof(RpKeyHash), sizeof(KeyEntry)};
 
-	if (entries == NULL)
-		entries = rp_hash_make("replp2p key sets", rp_version_sets_memory(), 1024,
-							   sizeof(RpKeyHash), sizeof(KeyEntry));
-	return entries;
+	entries.spill = rp_version_sets_memory();
+	return &entries;
 }
 
 /* Return the KeyTable of each relid. Entries do not move. */
@@ -140,7 +145,7 @@ all_tables(void)
 	static HTAB *tables = NULL;
 
 	if (tables == NULL)
-		tables = rp_hash_make("replp2p tracked tables", rp_version_sets_memory(), 64, sizeof(Oid),
+		tables = rp_hash_make("replp2p tracked tables", TopMemoryContext, 64, sizeof(Oid),
 							  sizeof(KeyTable));
 	return tables;
 }
@@ -180,6 +185,7 @@ rp_keyset_add(P2pKeySet *set, const P2pKeyVersion *version, const P2pVector *dep
 	RpVersionSet *in = (RpVersionSet *) set;
 
 	(void) table_of(in->table->relid);
+	set_archive(in, version);
 	pending_note(in, &version->version.dot);
 	set_put(in, version, rp_deps_share(slot_of(version), deps), payload);
 }
@@ -198,6 +204,7 @@ rp_keyset_put(Oid relid, RpKeyHash key, const P2pKeyVersion *version, const P2pV
 	int slot = slot_of(version);
 	bool was_contested = slot == RP_SELF && rp_version_set_is_contested(in);
 
+	set_archive(in, version);
 	set_put(in, version, rp_deps_share(slot, deps), payload);
 	set_prune(in);
 	if (was_contested || (slot == RP_SELF && rp_version_set_is_contested(in)) ||
@@ -314,16 +321,30 @@ rp_keysets_sweep(const P2pVector *stable)
 		}
 		rp_version_set_drop_stable(&table->truncates, stable);
 		dlist_foreach_modify(iter, &table->sets)
-		{
-			KeyEntry *entry = dlist_container(KeyEntry, in_table, iter.cur);
-
-			if (entry->touch != TOUCH_NONE)
-				continue; /* tracked_follow.c still needs all of its versions */
-			rp_version_set_drop_stable(&entry->versions, stable);
-			if (entry->versions.set.count == 0)
-				entry_drop(entry);
-		}
+			entry_sweep(dlist_container(KeyEntry, in_table, iter.cur), stable);
 	}
+	rp_spill_free(pending_sets);
+	pending_sets = NULL;
+	max_pending = 0;
+	rp_spill_table_shrink(all_entries());
+	rp_version_sets_trim();
+	siblings_settle();
+}
+
+/* Drop the stable versions of a key. Then drop its entry, or let it leave a retired file. */
+static void
+entry_sweep(KeyEntry *entry, const P2pVector *stable)
+{
+	if (entry->touch != TOUCH_NONE)
+		return; /* tracked_follow.c still needs all of its versions */
+	rp_version_set_drop_stable(&entry->versions, stable);
+	if (entry->versions.set.count == 0 && entry->versions.narchives == 0)
+	{
+		entry_drop(entry);
+		return;
+	}
+	entry = rp_spill_table_settle(all_entries(), entry);
+	entry->in_table.prev->next = entry->in_table.next->prev = &entry->in_table;
 }
 
 /* Take a key from the list of touched ones. */
@@ -473,7 +494,6 @@ static void
 table_epochs_follow(KeyTable *table)
 {
 	uint64 hash = 1;
-	P2pKeySet *set = &table->truncates.set;
 	dlist_iter iter;
 
 	for (int i = 0; table->handlers && i < table->handlers->nchanges; i++)
@@ -481,14 +501,22 @@ table_epochs_follow(KeyTable *table)
 	if (hash == table->epochs_of)
 		return;
 	table->epochs_of = hash;
-	for (uint32 i = 0; i < set->count; i++)
-		set->versions[i].epoch = epoch_of(table, &set->versions[i]);
+	set_epochs_compute(table, &table->truncates.set);
 	dlist_foreach(iter, &table->sets)
 	{
-		set = &dlist_container(KeyEntry, in_table, iter.cur)->versions.set;
-		for (uint32 i = 0; i < set->count; i++)
-			set->versions[i].epoch = epoch_of(table, &set->versions[i]);
+		RpVersionSet *in = &dlist_container(KeyEntry, in_table, iter.cur)->versions;
+
+		set_epochs_compute(table, &in->set);
+		for (uint32 i = 0; i < in->narchives; i++)
+			set_epochs_compute(table, &in->archives[i]);
 	}
+}
+
+static void
+set_epochs_compute(const KeyTable *table, P2pKeySet *set)
+{
+	for (uint32 i = 0; i < set->count; i++)
+		set->versions[i].epoch = epoch_of(table, &set->versions[i]);
 }
 
 /* Hash the m-th merge of the table. */
@@ -512,7 +540,7 @@ table_merges_follow(KeyTable *table)
 		same++;
 	if (same == n && n == table->nmerges)
 		return;
-	hashes = MemoryContextAlloc(rp_version_sets_memory(), sizeof(uint64) * Max(n, 1));
+	hashes = MemoryContextAlloc(TopMemoryContext, sizeof(uint64) * Max(n, 1));
 	for (int i = 0; i < n; i++)
 		hashes[i] = merge_hash(table, i);
 	if (table->merges_of)
@@ -551,23 +579,33 @@ static KeyEntry *
 entry_of(Oid relid, RpKeyHash key)
 {
 	KeyTable *table = table_of(relid);
-	bool found;
-	KeyEntry *entry = hash_search(all_entries(), &key, HASH_ENTER, &found);
+	KeyEntry *volatile entry = rp_spill_table_find(all_entries(), &key);
 	P2pKeySet *truncates = &table->truncates.set;
 
-	if (found)
+	if (entry != NULL)
 		return entry;
-	memset((char *) entry + sizeof(key), 0, sizeof(KeyEntry) - sizeof(key));
+	entry = rp_spill_table_add(all_entries(), &key);
 	entry->versions.table = table;
 	dlist_push_tail(&table->sets, &entry->in_table);
-	if (table->truncates.pending)
-		pending_note(&entry->versions, NULL);
-	for (uint32 i = 0; i < truncates->count; i++)
+	if (truncates->count == 0)
+		return entry;
+	PG_TRY();
 	{
-		const P2pKeyVersion *v = &truncates->versions[i];
+		for (uint32 i = 0; i < truncates->count; i++)
+		{
+			const P2pKeyVersion *v = &truncates->versions[i];
 
-		set_put(&entry->versions, v, rp_deps_of(v), v->payload);
+			set_put(&entry->versions, v, rp_deps_of(v), v->payload);
+		}
+		if (table->truncates.pending)
+			pending_note(&entry->versions, NULL);
 	}
+	PG_CATCH();
+	{
+		entry_drop(entry); /* the disk is full: a retry must not find a set without the truncates */
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
 	return entry;
 }
 
@@ -579,7 +617,7 @@ entry_drop(KeyEntry *entry)
 		dlist_delete(&entry->in_touched);
 	dlist_delete(&entry->in_table);
 	rp_version_set_empty(&entry->versions);
-	hash_search(all_entries(), &entry->key, HASH_REMOVE, NULL);
+	rp_spill_table_remove(all_entries(), entry);
 }
 
 /* Add a version to a set, with its handler epoch. */
@@ -592,14 +630,28 @@ set_put(RpVersionSet *in, const P2pKeyVersion *version, RpSharedDeps *deps,
 	new.deps = deps->entries;
 	new.ndeps = deps->count;
 	new.epoch = epoch_of(in->table, &new);
-	rp_version_set_put(in, &new, deps, payload, in->table->relid);
+	rp_version_set_put(in, &new, deps, payload);
+}
+
+static bool
+needs_covered(const KeyTable *table)
+{
+	return table->nmerges > 0 || table->by_column;
+}
+
+/* Archive covered versions, if the table needs them. Call table_of() first. */
+static void
+set_archive(RpVersionSet *in, const P2pKeyVersion *next)
+{
+	if (!in->pending && needs_covered(in->table))
+		rp_version_set_archive(in, next, in->table->handlers);
 }
 
 /* Drop covered versions if nothing can need them any more (see the top of this file). */
 static void
 set_prune(RpVersionSet *in)
 {
-	if (!in->pending && in->table->nmerges == 0 && !in->table->by_column)
+	if (!in->pending && !needs_covered(in->table))
 		rp_version_set_prune(in);
 }
 
@@ -616,12 +668,10 @@ pending_note(RpVersionSet *in, const P2pDot *dot)
 	if (npending == max_pending)
 	{
 		int room = Max(max_pending * 2, 1024);
-		Size size = sizeof(RpVersionSet *) * (Size) room;
 
-		if (pending_sets == NULL)
-			pending_sets = MemoryContextAlloc(rp_version_sets_memory(), size);
-		else
-			pending_sets = repalloc_huge(pending_sets, size);
+		pending_sets =
+			rp_spill_move(rp_version_sets_memory(), pending_sets, sizeof(RpVersionSet *) * npending,
+						  sizeof(RpVersionSet *) * room);
 		max_pending = room;
 	}
 	pending_sets[npending++] = in;
@@ -646,10 +696,9 @@ slot_of(const P2pKeyVersion *version)
 void
 rp_siblings_reset(void)
 {
-	if (sibling_keys)
-		hash_destroy(sibling_keys);
-	sibling_keys = rp_hash_make("replp2p contested keys", TopMemoryContext, 64, sizeof(SiblingKey),
-								sizeof(SiblingKey));
+	if (sibling_keys.spill != NULL)
+		rp_spill_destroy(sibling_keys.spill);
+	sibling_keys = (RpSpillTable) {rp_spill_make(), sizeof(SiblingKey), sizeof(SiblingKey)};
 }
 
 /* Note that a key has rows in the view siblings. */
@@ -658,14 +707,15 @@ rp_siblings_note(Oid relid, RpKeyHash hash)
 {
 	SiblingKey name = {hash, relid};
 
-	hash_search(sibling_keys, &name, HASH_ENTER, NULL);
+	if (rp_spill_table_find(&sibling_keys, &name) == NULL)
+		(void) rp_spill_table_add(&sibling_keys, &name);
 }
 
 /* Return whether any key may have rows in the view siblings. */
 bool
 rp_siblings_any(void)
 {
-	return sibling_keys != NULL && hash_get_num_entries(sibling_keys) > 0;
+	return sibling_keys.count > 0;
 }
 
 bool
@@ -673,21 +723,34 @@ rp_siblings_may_be(Oid relid, RpKeyHash hash)
 {
 	SiblingKey name = {hash, relid};
 
-	return rp_siblings_any() && hash_search(sibling_keys, &name, HASH_FIND, NULL) != NULL;
+	return rp_spill_table_find(&sibling_keys, &name) != NULL;
 }
 
 static void
 siblings_touch(Oid relid)
 {
-	HASH_SEQ_STATUS scan;
-	SiblingKey *name;
+	SiblingKey *name = NULL;
 
-	if (!rp_siblings_any())
-		return;
-	hash_seq_init(&scan, sibling_keys);
-	while ((name = hash_seq_search(&scan)) != NULL)
+	while ((name = rp_spill_table_next(&sibling_keys, name)) != NULL)
 	{
 		if (name->relid == relid)
 			rp_keyset_touch(relid, name->hash);
 	}
+}
+
+/*
+ * Siblings outlast stability. If their keys were noted while the private memory was full, move them
+ * out of their file.
+ */
+static void
+siblings_settle(void)
+{
+	SiblingKey *name = NULL;
+
+	if (!rp_siblings_any() || rp_spill_file_bytes() == 0)
+		return;
+	rp_spill_trim(sibling_keys.spill);
+	while ((name = rp_spill_table_next(&sibling_keys, name)) != NULL)
+		name = rp_spill_table_settle(&sibling_keys, name);
+	rp_spill_table_shrink(&sibling_keys);
 }

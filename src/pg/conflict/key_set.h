@@ -44,6 +44,15 @@ typedef struct RpKeyPayload
  */
 P2pKeySet *rp_keyset_get(Oid relid, RpKeyHash key);
 /*
+ * Return the archives of a set from rp_keyset_get(), and set *count to their number. They have the
+ * covered versions that are rarely needed: see p2p_archive.h.
+ */
+const P2pKeySet *rp_keyset_archives(const P2pKeySet *set, uint32 *count);
+/* Return what a version adds to a counter; NULL if it has no delta for the column. */
+const bytea *rp_keyversion_delta(const P2pKeyVersion *version, AttrNumber attno);
+/* Return the columns that a version has changed. This is a P2pChangedBy. */
+P2pColumnBits rp_keyversion_changed(const P2pKeyVersion *version);
+/*
  * Return whether the key sets of a table must be built from the logs again, because its column
  * merges have changed, or its handler has become by_column. If so, pass *wanted to
  * rp_keysets_build_done() after the build.

@@ -40,6 +40,10 @@
 #include "conflict/counter_delta.h"
 #include "conflict/key_set.h"
 #include "conflict/merge_columns.h"
+#include "support/scratch.h"
+
+/* The intermediate results of a long sum are freed after so many deltas. */
+#define DELTAS_AT_ONCE 4096
 
 static bool is_first_of_column(const RpTableHandlers *handlers, int m);
 static bool is_key_column(const RpRelationMap *map, AttrNumber attno);
@@ -47,7 +51,8 @@ static bool was_counter(const RpTableHandlers *handlers, AttrNumber attno);
 static void extreme_merge(RpTrackedKey *t, AttrNumber attno, RpMergeKind kind);
 static void counter_merge(RpTrackedKey *t, AttrNumber attno);
 static P2pKeySet view_of_column(RpTrackedKey *t, AttrNumber attno);
-static const bytea *delta_of(const P2pKeyVersion *version, AttrNumber attno);
+static Datum archive_sum(const RpTrackedKey *t, const P2pKeySet *archive, AttrNumber attno,
+						 Datum sum);
 static Datum value_to_numeric(RpOpenRelation *open, AttrNumber attno, Datum value);
 static Datum numeric_to_value(RpOpenRelation *open, AttrNumber attno, Datum number);
 static Datum number_from_text(const char *text);
@@ -170,6 +175,8 @@ counter_sum(RpTrackedKey *t, AttrNumber attno, const P2pKeySet *view, P2pCounter
 {
 	const P2pKeyVersion *newcomer = &view->versions[t->newcomer];
 	const RpImage *base = NULL;
+	uint32 narchives;
+	const P2pKeySet *archives = rp_keyset_archives(t->set, &narchives);
 	Datum sum;
 
 	if (step == P2P_COUNTER_ADD)
@@ -180,14 +187,42 @@ counter_sum(RpTrackedKey *t, AttrNumber attno, const P2pKeySet *view, P2pCounter
 			  ? number_from_text("0")
 			  : value_to_numeric(t->open, attno, base->values[attno - 1]);
 	if (step == P2P_COUNTER_ADD)
-		return rp_counter_add(sum, delta_of(newcomer, attno));
+		return rp_counter_add(sum, rp_keyversion_delta(newcomer, attno));
 	/* counting restarts at the newcomer: add the deltas of all greater versions */
+	for (uint32 i = 0; i < narchives; i++)
+		sum = archive_sum(t, &archives[i], attno, sum);
 	for (uint32 i = 0; i < view->count; i++)
 	{
-		const bytea *delta = delta_of(&view->versions[i], attno);
+		const bytea *delta = rp_keyversion_delta(&view->versions[i], attno);
 
 		if (delta && p2p_keyversion_compare(&view->versions[i], newcomer) > 0)
 			sum = rp_counter_add(sum, delta);
+	}
+	return sum;
+}
+
+/* Add the deltas of the versions in an archive that are greater than the newcomer. */
+static Datum
+archive_sum(const RpTrackedKey *t, const P2pKeySet *archive, AttrNumber attno, Datum sum)
+{
+	const P2pKeyVersion *newcomer = &t->set->versions[t->newcomer];
+	uint32 i = archive->count;
+
+	while (i > 0 && p2p_keyversion_compare(&archive->versions[i - 1], newcomer) > 0)
+		i--;
+	while (i < archive->count)
+	{
+		RpScratch scratch = rp_scratch_begin();
+		Datum part = sum;
+
+		for (uint32 end = Min(i + DELTAS_AT_ONCE, archive->count); i < end; i++)
+		{
+			const bytea *delta = rp_keyversion_delta(&archive->versions[i], attno);
+
+			if (delta && p2p_keyset_find(t->set, &archive->versions[i]) == NULL)
+				part = rp_counter_add(part, delta);
+		}
+		sum = rp_scratch_end_with(scratch, part);
 	}
 	return sum;
 }
@@ -279,23 +314,9 @@ view_of_column(RpTrackedKey *t, AttrNumber attno)
 	view.versions = palloc_array(P2pKeyVersion, Max(view.count, 1));
 	memcpy(view.versions, t->set->versions, sizeof(P2pKeyVersion) * view.count);
 	for (uint32 i = 0; i < view.count; i++)
-		view.versions[i].is_delta = delta_of(&view.versions[i], attno) != NULL;
+		view.versions[i].is_delta = rp_keyversion_delta(&view.versions[i], attno) != NULL;
 	p2p_keyset_recount(&view);
 	return view;
-}
-
-/* Return what a version adds to a counter; NULL if it has no delta for the column. */
-static const bytea *
-delta_of(const P2pKeyVersion *version, AttrNumber attno)
-{
-	const RpKeyPayload *payload = version->payload;
-
-	for (int d = 0; payload && d < payload->ndeltas; d++)
-	{
-		if (payload->attnos[d] == attno)
-			return payload->deltas[d];
-	}
-	return NULL;
 }
 
 /* Convert a value of the column to numeric. */

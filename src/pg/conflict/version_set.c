@@ -9,41 +9,85 @@
  * next transactions as long as their deps are equal. The copy counts its references, one of which
  * is last_deps. Versions without deltas and changed columns share one payload for each origin.
  *
- * The set of a counter has an entry for each unstable write of its row, and none of them may be
- * discarded. So sets have no size limit. Instead the server log has a warning when a set grows
- * beyond KEYSET_WARN_VERSIONS, and each time that its size has doubled since.
+ * A counter has a version for each unstable write of its row, and none of them may be discarded. So
+ * all of this is in a spill (support/spill.h), and most versions move to archives
+ * (core/p2p_archive.h). Neither private memory nor the time for a change grows with their number.
  */
 #include "postgres.h"
 
-#include "utils/lsyscache.h"
-#include "utils/memutils.h"
+#include "p2p_archive.h"
 
 #include "conflict/version_set.h"
 
-/* A set causes warnings from this size on. */
-#define KEYSET_WARN_VERSIONS 1024
 #define FIRST_CAPACITY 1
 #define SECOND_CAPACITY 4
+/* An array shrinks when less than one in so many of its elements is used. */
+#define SPARSE 4
 
 static RpSharedDeps *last_deps[RP_MAX_MEMBERS];     /* by slot: deps of the origin's last version */
 static RpKeyPayload plain_payloads[RP_MAX_MEMBERS]; /* by slot; of versions without deltas */
 
-static void set_make_room(P2pKeySet *set, Oid relid);
-static void set_warn(uint32 count, Oid relid);
+static void set_put(P2pKeySet *set, const P2pKeyVersion *version, RpSharedDeps *deps,
+					const RpKeyPayload *payload);
+static void set_resize(P2pKeySet *set, uint32 capacity);
+static uint32 staying_choose(const P2pKeySet *set, const P2pKeyVersion *next,
+							 const RpTableHandlers *handlers, uint32 *staying);
+static bool has_delta(const P2pKeyVersion *version, int attno);
+static P2pKeySet *archive_of(RpVersionSet *in, const P2pKeyVersion *version);
+static void set_drop_stable(P2pKeySet *set, const P2pVector *stable);
+static void set_empty(P2pKeySet *set);
 static void version_release(P2pKeyVersion *version);
 static bool deps_equal(const RpSharedDeps *shared, const P2pVector *deps);
 static void deps_release(RpSharedDeps *deps);
 static RpKeyPayload *payload_copy(const RpKeyPayload *payload);
 
-MemoryContext
+RpSpill *
 rp_version_sets_memory(void)
 {
-	static MemoryContext memory = NULL;
+	static RpSpill *memory = NULL;
 
 	if (memory == NULL)
-		memory =
-			AllocSetContextCreate(TopMemoryContext, "replp2p key sets", ALLOCSET_DEFAULT_SIZES);
+		memory = rp_spill_make();
 	return memory;
+}
+
+void
+rp_version_sets_trim(void)
+{
+	/* those of an origin that writes no more would keep their file */
+	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
+	{
+		if (last_deps[slot] != NULL)
+			deps_release(last_deps[slot]);
+		last_deps[slot] = NULL;
+	}
+	rp_spill_trim(rp_version_sets_memory());
+}
+
+const P2pKeySet *
+rp_keyset_archives(const P2pKeySet *set, uint32 *count)
+{
+	*count = ((const RpVersionSet *) set)->narchives;
+	return ((const RpVersionSet *) set)->archives;
+}
+
+const bytea *
+rp_keyversion_delta(const P2pKeyVersion *version, AttrNumber attno)
+{
+	const RpKeyPayload *payload = version->payload;
+
+	for (int d = 0; payload && d < payload->ndeltas; d++)
+	{
+		if (payload->attnos[d] == attno)
+			return payload->deltas[d];
+	}
+	return NULL;
+}
+
+P2pColumnBits
+rp_keyversion_changed(const P2pKeyVersion *version)
+{
+	return ((const RpKeyPayload *) version->payload)->changed;
 }
 
 /* Return the payload of an origin's versions without deltas. */
@@ -65,14 +109,20 @@ rp_deps_of(const P2pKeyVersion *version)
 /* Add a version, or renew it if the set has it. */
 void
 rp_version_set_put(RpVersionSet *in, const P2pKeyVersion *version, RpSharedDeps *deps,
-				   const RpKeyPayload *payload, Oid relid)
+				   const RpKeyPayload *payload)
 {
-	P2pKeySet *set = &in->set;
+	set_put(&in->set, version, deps, payload);
+}
+
+static void
+set_put(P2pKeySet *set, const P2pKeyVersion *version, RpSharedDeps *deps,
+		const RpKeyPayload *payload)
+{
 	P2pKeyVersion *have = p2p_keyset_find(set, version);
 	P2pKeyVersion new = *version;
 
 	if (have == NULL && set->count == set->capacity)
-		set_make_room(set, relid);
+		set_resize(set, set->count == 0 ? FIRST_CAPACITY : Max(set->count * 2, SECOND_CAPACITY));
 	new.deps = deps->entries;
 	new.ndeps = deps->count;
 	new.is_delta = payload->ndeltas > 0;
@@ -90,33 +140,93 @@ rp_version_set_put(RpVersionSet *in, const P2pKeyVersion *version, RpSharedDeps 
 		elog(ERROR, "key set is full");
 }
 
-/* Enlarge the array of a set that is full. */
 static void
-set_make_room(P2pKeySet *set, Oid relid)
+set_resize(P2pKeySet *set, uint32 capacity)
 {
-	uint32 capacity = set->capacity == 0 ? FIRST_CAPACITY : Max(set->capacity * 2, SECOND_CAPACITY);
-	Size size = sizeof(P2pKeyVersion) * (Size) capacity;
-
-	if (set->versions == NULL)
-		set->versions = MemoryContextAlloc(rp_version_sets_memory(), size);
-	else
-		set->versions = repalloc_huge(set->versions, size);
-	if (set->capacity >= KEYSET_WARN_VERSIONS)
-		set_warn(set->capacity, relid);
+	set->versions =
+		rp_spill_move(rp_version_sets_memory(), set->versions, sizeof(P2pKeyVersion) * set->count,
+					  sizeof(P2pKeyVersion) * capacity);
 	set->capacity = capacity;
 }
 
-/* Warn that a set is large. */
-static void
-set_warn(uint32 count, Oid relid)
+/*
+ * Versions are first copied, and then removed. After an ERROR, some are in both places, which does
+ * no harm.
+ */
+void
+rp_version_set_archive(RpVersionSet *in, const P2pKeyVersion *next, const RpTableHandlers *handlers)
 {
-	char *table = get_rel_name(relid);
+	P2pKeySet *set = &in->set;
+	uint32 *staying;
+	uint32 n;
 
-	ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-			errmsg("a key of table \"%s\" has %u versions that are not stable", table ? table : "?",
-				   count),
-			errdetail("All of them are kept until every member has acknowledged them."),
-			errhint("See replp2p.health() for members that are down or far behind."));
+	Assert(!in->pending);
+	if (set->count < Max(in->staying * 2, SECOND_CAPACITY))
+		return;
+	staying = palloc_array(uint32, set->count);
+	n = staying_choose(set, next, handlers, staying);
+	for (uint32 i = 0, left = n; i < set->count; i++)
+	{
+		P2pKeyVersion *version = &set->versions[i];
+
+		if (left > 0 && staying[left - 1] == i)
+			left--;
+		else
+			set_put(archive_of(in, version), version, rp_deps_of(version), version->payload);
+	}
+	in->staying = 0;
+	for (uint32 i = 0; i < set->count; i++)
+	{
+		if (in->staying < n && staying[n - 1 - in->staying] == i)
+			set->versions[in->staying++] = set->versions[i];
+		else
+			version_release(&set->versions[i]);
+	}
+	set->count = n;
+	p2p_keyset_recount(set);
+	pfree(staying);
+}
+
+/* Call p2p_archive_choose() for the counters of a table. */
+static uint32
+staying_choose(const P2pKeySet *set, const P2pKeyVersion *next, const RpTableHandlers *handlers,
+			   uint32 *staying)
+{
+	int *counters = palloc_array(int, handlers->nmerges);
+	P2pArchiveRule rule = {rp_keyversion_changed, 0, counters, has_delta};
+	uint32 n;
+
+	for (int m = 0; m < handlers->nmerges; m++)
+	{
+		if (handlers->merges[m].kind == RP_MERGE_COUNTER)
+			counters[rule.ncounters++] = handlers->merges[m].attno;
+	}
+	n = p2p_archive_choose(set, next, &rule, staying);
+	pfree(counters);
+	return n;
+}
+
+static bool
+has_delta(const P2pKeyVersion *version, int attno)
+{
+	return rp_keyversion_delta(version, (AttrNumber) attno) != NULL;
+}
+
+/* Return the archive for the origin of a version; a new one is empty. */
+static P2pKeySet *
+archive_of(RpVersionSet *in, const P2pKeyVersion *version)
+{
+	Size used = sizeof(P2pKeySet) * in->narchives;
+
+	for (P2pKeySet *archive = in->archives; archive < in->archives + in->narchives; archive++)
+	{
+		if (archive->count > 0 && p2p_origin_equal(&archive->versions[0].version.dot.origin,
+												   &version->version.dot.origin))
+			return archive;
+	}
+	in->archives =
+		rp_spill_move(rp_version_sets_memory(), in->archives, used, used + sizeof(P2pKeySet));
+	return &in->archives[in->narchives++];
 }
 
 /* Return true if the set has more than one sibling. */
@@ -215,23 +325,59 @@ rp_version_set_undo(RpVersionSet *in, const P2pVector *from)
 void
 rp_version_set_drop_stable(RpVersionSet *in, const P2pVector *stable)
 {
-	for (uint32 i = 0; i < in->set.count; i++)
+	Size size;
+
+	set_drop_stable(&in->set, stable);
+	in->staying = Min(in->staying, in->set.count);
+	for (uint32 i = in->narchives; i-- > 0;)
 	{
-		if (p2p_vector_covers_dot(stable, &in->set.versions[i].version.dot))
-			version_release(&in->set.versions[i]);
+		set_drop_stable(&in->archives[i], stable);
+		if (in->archives[i].count == 0)
+			in->archives[i] = in->archives[--in->narchives];
 	}
-	(void) p2p_keyset_drop_stable(&in->set, stable);
+	size = sizeof(P2pKeySet) * in->narchives;
+	if (size == 0)
+	{
+		rp_spill_free(in->archives);
+		in->archives = NULL;
+	}
+	else if (rp_spill_should_move(in->archives))
+		in->archives = rp_spill_move(rp_version_sets_memory(), in->archives, size, size);
+}
+
+static void
+set_drop_stable(P2pKeySet *set, const P2pVector *stable)
+{
+	for (uint32 i = 0; i < set->count; i++)
+	{
+		if (p2p_vector_covers_dot(stable, &set->versions[i].version.dot))
+			version_release(&set->versions[i]);
+	}
+	(void) p2p_keyset_drop_stable(set, stable);
+	if (set->count == 0)
+		set_empty(set);
+	else if (set->count < set->capacity / SPARSE || rp_spill_should_move(set->versions))
+		set_resize(set, set->count);
 }
 
 /* Drop all versions, and free their memory. */
 void
 rp_version_set_empty(RpVersionSet *in)
 {
-	for (uint32 i = 0; i < in->set.count; i++)
-		version_release(&in->set.versions[i]);
-	if (in->set.versions)
-		pfree(in->set.versions);
-	memset(&in->set, 0, sizeof(in->set));
+	set_empty(&in->set);
+	while (in->narchives > 0)
+		set_empty(&in->archives[--in->narchives]);
+	rp_spill_free(in->archives);
+	in->archives = NULL;
+}
+
+static void
+set_empty(P2pKeySet *set)
+{
+	for (uint32 i = 0; i < set->count; i++)
+		version_release(&set->versions[i]);
+	rp_spill_free(set->versions);
+	memset(set, 0, sizeof(*set));
 }
 
 /* Free what a version refers to. */
@@ -242,7 +388,7 @@ version_release(P2pKeyVersion *version)
 
 	deps_release(rp_deps_of(version));
 	if (payload != rp_payload_plain(payload->slot))
-		pfree(payload);
+		rp_spill_free(payload);
 }
 
 /* Return true if the deps are equal. Shared deps have no components with seq 0. */
@@ -273,8 +419,8 @@ rp_deps_share(int slot, const P2pVector *deps)
 
 	if (shared && deps_equal(shared, deps))
 		return shared;
-	shared = MemoryContextAlloc(rp_version_sets_memory(), offsetof(RpSharedDeps, entries) +
-															  sizeof(P2pVectorEntry) * deps->count);
+	shared = rp_spill_alloc(rp_version_sets_memory(),
+							offsetof(RpSharedDeps, entries) + sizeof(P2pVectorEntry) * deps->count);
 	shared->references = 1;
 	shared->count = 0;
 	for (uint32 i = 0; i < deps->count; i++)
@@ -293,11 +439,10 @@ deps_release(RpSharedDeps *deps)
 {
 	Assert(deps->references > 0);
 	if (--deps->references == 0)
-		pfree(deps);
+		rp_spill_free(deps);
 }
 
-/* Copy a payload into one allocation. If it has only a slot, return the shared one of the origin.
- */
+/* Copy a payload into one allocation. If it has only a slot, return the origin's shared one. */
 static RpKeyPayload *
 payload_copy(const RpKeyPayload *payload)
 {
@@ -311,7 +456,7 @@ payload_copy(const RpKeyPayload *payload)
 		return rp_payload_plain(payload->slot);
 	for (int i = 0; i < payload->ndeltas; i++)
 		size += INTALIGN(VARSIZE(payload->deltas[i]));
-	copy = MemoryContextAlloc(rp_version_sets_memory(), size);
+	copy = rp_spill_alloc(rp_version_sets_memory(), size);
 	*copy = *payload;
 	copy->deltas = (bytea **) (copy + 1);
 	copy->attnos = (AttrNumber *) (copy->deltas + payload->ndeltas);

@@ -6,7 +6,9 @@
 #ifndef RP_VERSIONSET_H
 #define RP_VERSIONSET_H
 
+#include "conflict/handlers.h"
 #include "conflict/key_set.h"
+#include "support/spill.h"
 
 /*
  * A reference-counted copy of a transaction's deps. Successive transactions of one origin share the
@@ -26,17 +28,22 @@ typedef struct RpSharedDeps
 typedef struct RpVersionSet
 {
 	P2pKeySet set;
+	P2pKeySet *archives; /* p2p_archive.h; one for each origin, in any order; some may be empty */
+	uint32 narchives;
+	uint32 staying;           /* versions that were left when the last ones were archived */
 	struct RpKeyTable *table; /* the table to which the set belongs; defined in key_set.c */
 	bool pending; /* the set has uncommitted versions of the transaction that is being applied */
 } RpVersionSet;
 
-/* Return the context of all sets and their payloads. It lives as long as the process. */
-MemoryContext rp_version_sets_memory(void);
+/* Return the memory of all sets and their payloads. It lives as long as the process. */
+RpSpill *rp_version_sets_memory(void);
+/* Return to the system what the sets no longer need. */
+void rp_version_sets_trim(void);
 
 /*
  * Return a reference-counted copy of deps, which belong to a transaction of the origin in slot. If
  * the last call for slot had equal deps, its copy is reused. The result is valid until the next
- * call for slot, unless a version in a set refers to it by then.
+ * call for slot or rp_version_sets_trim(), unless a version in a set refers to it by then.
  */
 RpSharedDeps *rp_deps_share(int slot, const P2pVector *deps);
 /* Return the RpSharedDeps to which version refers. The version must be in a set. */
@@ -49,11 +56,16 @@ RpKeyPayload *rp_payload_plain(int slot);
 
 /*
  * Add version to the set `in`. The caller must have set version->epoch. If the set already has the
- * version, replace its epoch and deltas. payload is copied. relid is used only to name the table in
- * a warning about a large set.
+ * version, replace its epoch and deltas. payload is copied.
  */
 void rp_version_set_put(RpVersionSet *in, const P2pKeyVersion *version, RpSharedDeps *deps,
-						const RpKeyPayload *payload, Oid relid);
+						const RpKeyPayload *payload);
+/*
+ * Move versions to the archives if the set has grown enough. `next` is the version that will be
+ * added next. The set must not be pending, because nothing in an archive can be undone.
+ */
+void rp_version_set_archive(RpVersionSet *in, const P2pKeyVersion *next,
+							const RpTableHandlers *handlers);
 /* Return whether the set has more than one sibling. */
 bool rp_version_set_is_contested(const RpVersionSet *in);
 /*
@@ -71,7 +83,7 @@ void rp_version_set_drop_deletes(RpVersionSet *in, const P2pKeyVersion *last);
  * compute again which of the remaining versions are covered (p2p_keyset.h). Raises no error.
  */
 void rp_version_set_undo(RpVersionSet *in, const P2pVector *from);
-/* Remove from the set the versions that the vector stable includes. */
+/* Remove the versions that the vector stable includes, also from the archives, and shrink. */
 void rp_version_set_drop_stable(RpVersionSet *in, const P2pVector *stable);
 /* Remove all versions from the set, and free their memory. */
 void rp_version_set_empty(RpVersionSet *in);
