@@ -47,6 +47,7 @@
 #include "rights/owner.h"
 #include "server/callbacks.h"
 #include "support/monotonic.h"
+#include "support/scratch.h"
 #include "support/pinned_settings.h"
 #include "support/settings.h"
 
@@ -56,6 +57,9 @@
 
 /* The schema that rp_schema_oid() has found to be ours, or InvalidOid. */
 static Oid verified_schema = InvalidOid;
+
+/* rp_catalog_scan() fetches so many rows at a time. */
+#define SCAN_ROWS 256
 
 static void extension_required(const char *sql);
 static void args_split(const RpArg *args, int nargs, Oid *types, Datum *values, char *nulls);
@@ -156,6 +160,32 @@ rp_catalog_run_in(Snapshot snapshot, const char *sql, int expected, const RpArg 
 	n = statement_run(sql, expected, args, nargs, true);
 	PopActiveSnapshot();
 	return n;
+}
+
+void
+rp_catalog_scan(const char *sql, void (*visit)(uint64 row, void *arg), void *arg)
+{
+	Portal portal;
+	uint64 n;
+
+	extension_required(sql);
+	CommandCounterIncrement();
+	PushActiveSnapshot(needs_new_snapshot() ? new_snapshot() : GetTransactionSnapshot());
+	portal = SPI_cursor_open_with_args(NULL, sql, 0, NULL, NULL, NULL, true, CURSOR_OPT_NO_SCROLL);
+	PopActiveSnapshot();
+	do
+	{
+		RpScratch scratch;
+
+		SPI_cursor_fetch(portal, true, SCAN_ROWS);
+		n = SPI_processed;
+		scratch = rp_scratch_begin();
+		for (uint64 row = 0; row < n; row++)
+			visit(row, arg);
+		rp_scratch_end(scratch);
+		SPI_freetuptable(SPI_tuptable);
+	} while (n == SCAN_ROWS);
+	SPI_cursor_close(portal);
 }
 
 /* Run a statement with its kept plan. Create a new plan if there is none, or it is too old. */

@@ -82,6 +82,12 @@ uint64 rp_catalog_run_in(Snapshot snapshot, const char *sql, int expected, const
 						 int nargs);
 
 /*
+ * Run a query like rp_catalog_run(), but have only some of its rows in memory at a time. visit gets
+ * each row's number in SPI_tuptable. What it pallocs is freed, and it must not run statements.
+ */
+void rp_catalog_scan(const char *sql, void (*visit)(uint64 row, void *arg), void *arg);
+
+/*
  * Run a statement like rp_catalog_run(), but cache its plan in *statement. The statement must not
  * run recursively.
  */

@@ -46,9 +46,10 @@
  * everything that was applied at that moment is stable as well, no index needs such a transaction
  * any more, and the change is forgotten. The logs may still have it: see rp_log_forget().
  *
- * The changes are read into memory. A transaction that adds one invalidates the table for all
- * processes, and holds its locks on the changed tables until the invalidation is sent. So the
- * changes are complete for a table once it is locked (rp_translate_map).
+ * The changes are read into a spill (support/spill.h), because none is forgotten while a member is
+ * down. A transaction that adds one invalidates the table for all processes, and holds its locks on
+ * the changed tables until the invalidation is sent. So the changes are complete for a table once
+ * it is locked (rp_translate_map).
  */
 #include "postgres.h"
 
@@ -75,8 +76,8 @@
 #include "schema/late_rows/translation.h"
 #include "server/callbacks.h"
 #include "support/depend.h"
-#include "support/hash_table.h"
 #include "support/monotonic.h"
+#include "support/spill_table.h"
 #include "support/texts.h"
 #include "tables/excluded.h"
 #include "tables/replicated.h"
@@ -96,27 +97,40 @@ typedef struct Change
 	Oid relation; /* InvalidOid: dropped since */
 	RpTableChange what;
 	uint16 slot;
-	uint64 seq;        /* 0: made here, and not captured yet */
-	bool seq_is_news;  /* the table does not have it */
-	TransactionId xid; /* that made it here */
-	bool indexed;      /* the key index has the versions of its table: rewrites_index() */
+	uint64 seq;                 /* 0: made here, and not captured yet */
+	bool seq_is_news;           /* the table does not have it */
+	TransactionId xid;          /* that made it here */
+	bool indexed;               /* the key index has the versions of its table: rewrites_index() */
+	struct Change *earlier;     /* the previous change of its table */
+	struct Change *later;       /* the next one */
+	struct Change *next_rename; /* see `renames` */
 } Change;
 
 /* An entry of tables_changed. */
 typedef struct TableChanges
 {
 	Oid relation;
-	List *changes; /* Change *, the earliest first */
+	Change *first;
+	Change *last;
 } TableChanges;
 
+/* The state of changes_read(). */
+typedef struct Reading
+{
+	int count; /* of the changes that were read */
+	int room;
+	int64 *indexed; /* the positions of those that were indexed before, in ascending order */
+	int nindexed;
+} Reading;
+
 static Oid changes_table = InvalidOid;
-static bool stale = true;           /* the table may have changed since it was read */
-static MemoryContext memory = NULL; /* of the changes */
+static bool stale = true;      /* the table may have changed since it was read */
+static RpSpill *memory = NULL; /* of the changes */
 static Change *changes = NULL;
 static int nchanges = 0;
 /* One command can change thousands of partitions, so nothing searches all changes for one table. */
-static HTAB *tables_changed = NULL; /* TableChanges */
-static List *renames = NIL;         /* Change *: of tables that were renamed or dropped */
+static RpSpillTable tables_changed; /* TableChanges */
+static Change *renames = NULL;      /* the first change that has renamed or dropped a table */
 /*
  * The applied vector at the time when all schema changes were stable. They are forgotten once this
  * vector is stable.
@@ -129,9 +143,13 @@ static TransactionId indexed_in = InvalidTransactionId;
 static bool keys_known = true; /* displaced rows have the hashes of their present keys */
 
 static void changes_load(void);
+static void changes_read(void);
+static void change_read(uint64 row, void *arg);
+static bool was_indexed(Reading *reading, int64 position);
+static void versions_need_note(void);
 static void dropped_void(int drop);
 static void tables_group(int n);
-static const List *changes_of(Oid relation);
+static TableChanges changes_of(Oid relation);
 static void former_key_note(const Change *key);
 static void keys_follow(void);
 static void rewrites_index(void);
@@ -176,80 +194,120 @@ needs_versions(const Change *change)
 	return change->what.kind == RP_TABLE_REWRITTEN || change->what.kind == RP_TABLE_KEY;
 }
 
-/* Read replp2p.table_changes. */
+/* Read replp2p.table_changes. After an ERROR, the next call starts again. */
 static void
 changes_load(void)
 {
-	int64 *indexed = palloc_array(int64, nchanges + 1);
-	int nindexed = 0;
-	int k = 0;
-	RpCatalog catalog;
-	uint64 n;
-
 	if (memory == NULL)
 	{
-		memory = AllocSetContextCreate(TopMemoryContext, "replp2p table changes",
-									   ALLOCSET_DEFAULT_SIZES);
+		memory = rp_spill_make();
 		rp_relations_watch(changes_invalidate);
 		RegisterXactCallback(keys_forget, NULL);
 	}
+	PG_TRY();
+	{
+		changes_read();
+		versions_need_note();
+	}
+	PG_CATCH();
+	{
+		stale = true;
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+}
+
+/* Replace the changes in memory by those in the table. */
+static void
+changes_read(void)
+{
+	Reading reading = {.indexed = palloc_array(int64, nchanges + 1)};
+	RpSpill *old = memory;
+	RpCatalog catalog;
+
 	for (int i = 0; i < nchanges; i++)
 	{
 		if (changes[i].indexed)
-			indexed[nindexed++] = changes[i].position;
+			reading.indexed[reading.nindexed++] = changes[i].position;
 	}
 	rp_catalog_open(&catalog);
 	changes_table = rp_catalog_table("table_changes");
+	memory = rp_spill_make();
+	rp_spill_destroy(old);
 	stale = false;
+	changes = renames = NULL;
 	nchanges = 0;
-	tables_changed = NULL;
-	renames = NIL;
-	MemoryContextReset(memory);
-	n = rp_catalog_run(
+	tables_changed = (RpSpillTable) {memory, sizeof(Oid), sizeof(TableChanges)};
+	rp_catalog_scan(
 		"SELECT relation::oid, change, schema_name, table_name, column_name, new_name, value,"
 		" value_known, node_id, epoch, seq, xid, position FROM replp2p.table_changes"
 		" ORDER BY position",
-		SPI_OK_SELECT, NULL, 0);
-	changes = MemoryContextAllocZero(memory, sizeof(Change) * (n + 1));
-	for (uint64 i = 0; i < n; i++)
-	{
-		Change *change = &changes[i];
-		char *value = SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 7);
-		P2pOrigin origin;
-		int slot;
-
-		change->relation = DatumGetObjectId(rp_column(i, 1));
-		change->what.kind = DatumGetChar(rp_column(i, 2));
-		rp_column_name(i, 3, change->what.schema);
-		rp_column_name(i, 4, change->what.table);
-		rp_column_name(i, 5, change->what.column);
-		rp_column_name(i, 6, change->what.new_name);
-		change->what.value = value ? MemoryContextStrdup(memory, value) : NULL;
-		change->what.known = DatumGetBool(rp_column(i, 8));
-		rp_column_bytes(i, 9, &origin.id, P2P_ID_SIZE);
-		origin.epoch = (uint32) DatumGetInt32(rp_column(i, 10));
-		change->seq = (uint64) rp_column_int8_or_zero(i, 11);
-		change->xid = (TransactionId) DatumGetInt64(rp_column(i, 12));
-		change->seq_is_news = change->seq == 0;
-		change->position = DatumGetInt64(rp_column(i, 13));
-		while (k < nindexed && indexed[k] < change->position)
-			k++;
-		change->indexed = k < nindexed && indexed[k] == change->position;
-		slot = rp_member_by_origin(rp_this_node(), &origin);
-		if (slot < 0)
-			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
-					errmsg("replp2p.table_changes refers to an unknown node"),
-					errhint(RP_DAMAGED_ROW_HINT));
-		change->slot = (uint16) slot;
-		if (change->what.kind == RP_TABLE_DROPPED && value != NULL)
-			dropped_void((int) i);
-	}
-	tables_group((int) n);
-	nchanges = (int) n;
+		change_read, &reading);
+	tables_group(reading.count);
+	nchanges = reading.count;
 	rp_catalog_close(&catalog);
 	has_forget_at = false;
 	indexed_in = InvalidTransactionId;
-	keys_known = n == 0;
+	keys_known = nchanges == 0;
+}
+
+/* Callback of rp_catalog_scan(): append a row to `changes`. */
+static void
+change_read(uint64 row, void *arg)
+{
+	Reading *reading = arg;
+	char *value = SPI_getvalue(SPI_tuptable->vals[row], SPI_tuptable->tupdesc, 7);
+	Change *change;
+	P2pOrigin origin;
+	int slot;
+
+	if (reading->count == reading->room)
+	{
+		reading->room = Max(reading->room * 2, SPI_processed);
+		changes = rp_spill_move(memory, changes, sizeof(Change) * reading->count,
+								sizeof(Change) * reading->room);
+	}
+	change = &changes[reading->count++];
+	change->relation = DatumGetObjectId(rp_column(row, 1));
+	change->what.kind = DatumGetChar(rp_column(row, 2));
+	rp_column_name(row, 3, change->what.schema);
+	rp_column_name(row, 4, change->what.table);
+	rp_column_name(row, 5, change->what.column);
+	rp_column_name(row, 6, change->what.new_name);
+	if (value != NULL)
+		change->what.value =
+			memcpy(rp_spill_alloc(memory, strlen(value) + 1), value, strlen(value));
+	change->what.known = DatumGetBool(rp_column(row, 8));
+	rp_column_bytes(row, 9, &origin.id, P2P_ID_SIZE);
+	origin.epoch = (uint32) DatumGetInt32(rp_column(row, 10));
+	change->seq = (uint64) rp_column_int8_or_zero(row, 11);
+	change->xid = (TransactionId) DatumGetInt64(rp_column(row, 12));
+	change->seq_is_news = change->seq == 0;
+	change->position = DatumGetInt64(rp_column(row, 13));
+	change->indexed = was_indexed(reading, change->position);
+	slot = rp_member_by_origin(rp_this_node(), &origin);
+	if (slot < 0)
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("replp2p.table_changes refers to an unknown node"),
+				errhint(RP_DAMAGED_ROW_HINT));
+	change->slot = (uint16) slot;
+	if (change->what.kind == RP_TABLE_DROPPED && value != NULL)
+		dropped_void(reading->count - 1);
+}
+
+/* Return whether a change was indexed before this reading. The positions must ascend. */
+static bool
+was_indexed(Reading *reading, int64 position)
+{
+	for (; reading->nindexed > 0 && reading->indexed[0] < position; reading->nindexed--)
+		reading->indexed++;
+	return reading->nindexed > 0 && reading->indexed[0] == position;
+}
+
+/* Note the former keys and the rewrites, and whether the key index has their versions. */
+static void
+versions_need_note(void)
+{
 	rp_keyindex_rewrites_forget();
 	rp_former_keys_forget();
 	for (int i = 0; i < nchanges; i++)
@@ -293,51 +351,52 @@ dropped_void(int drop)
 
 /* After a reload, no row is found by a former key, and all rows have the same version. */
 static void
-reloaded_void(const List *earlier)
+reloaded_void(Change *reload)
 {
-	const ListCell *cell;
-
-	foreach(cell, earlier)
+	for (Change *change = reload->earlier; change != NULL; change = change->earlier)
 	{
-		Change *change = lfirst(cell);
-
 		if (needs_versions(change))
 			change->what.kind = '\0';
 	}
 }
 
-/* Fill tables_changed and renames from the first n changes. */
+/* Link the first n changes, and fill tables_changed. */
 static void
 tables_group(int n)
 {
-	MemoryContext old = MemoryContextSwitchTo(memory);
+	Change **renames_end = &renames;
 
-	if (n > 0)
-		tables_changed =
-			rp_hash_make("replp2p changed tables", memory, n, sizeof(Oid), sizeof(TableChanges));
 	for (Change *change = changes; change < changes + n; change++)
 	{
-		bool found;
-		TableChanges *table = hash_search(tables_changed, &change->relation, HASH_ENTER, &found);
+		TableChanges *table = rp_spill_table_find(&tables_changed, &change->relation);
 
-		table->changes = lappend(found ? table->changes : NIL, change);
+		if (table == NULL)
+		{
+			table = rp_spill_table_add(&tables_changed, &change->relation);
+			table->first = change;
+		}
+		else
+			table->last->later = change;
+		change->earlier = table->last;
+		table->last = change;
 		if (change->what.kind == RP_TABLE_RELOADED)
-			reloaded_void(table->changes);
+			reloaded_void(change);
 		if (change->what.kind == RP_TABLE_RENAMED || change->what.kind == RP_TABLE_DROPPED)
-			renames = lappend(renames, change);
+		{
+			*renames_end = change;
+			renames_end = &change->next_rename;
+		}
 	}
-	MemoryContextSwitchTo(old);
 }
 
-/* Return the changes of one table: Change *, the earliest first. */
-static const List *
+/* Return the first and the last change of one table. Both are NULL if it has none. */
+static TableChanges
 changes_of(Oid relation)
 {
-	const TableChanges *table = tables_changed != NULL && OidIsValid(relation)
-									? hash_search(tables_changed, &relation, HASH_FIND, NULL)
-									: NULL;
+	const TableChanges *table =
+		OidIsValid(relation) ? rp_spill_table_find(&tables_changed, &relation) : NULL;
 
-	return table != NULL ? table->changes : NIL;
+	return table != NULL ? *table : (TableChanges) {relation};
 }
 
 /* Note the former key of a table, with the present names of its columns. */
@@ -350,13 +409,10 @@ former_key_note(const Change *key)
 	foreach(cell, rp_texts_split(key->what.value))
 	{
 		const char *name = lfirst(cell);
-		const ListCell *other;
 
-		foreach(other, changes_of(key->relation))
+		for (const Change *change = key->later; change != NULL; change = change->later)
 		{
-			const Change *change = lfirst(other);
-
-			if (change <= key || strcmp(change->what.column, name) != 0)
+			if (strcmp(change->what.column, name) != 0)
 				continue;
 			if (change->what.kind == RP_COLUMN_RENAMED)
 				name = change->what.new_name;
@@ -638,8 +694,7 @@ translation_make(const P2pRelation *described, const RpSlotVersion *version, con
 {
 	RpTranslation *now;
 	RpTranslation *read = NULL; /* as the last USING has seen the table */
-	const List *own;
-	const ListCell *cell;
+	TableChanges own;
 	bool changed;
 
 	if (stale)
@@ -654,10 +709,8 @@ translation_make(const P2pRelation *described, const RpSlotVersion *version, con
 		return now;
 	changed =
 		strcmp(now->schema, described->schema) != 0 || strcmp(now->name, described->name) != 0;
-	foreach(cell, own)
+	for (Change *change = own.first; change != NULL; change = change->later)
 	{
-		Change *change = lfirst(cell);
-
 		if (!is_seen(change, version, deps))
 			changed |= rp_translation_follow(now, &read, described, &change->what);
 	}
@@ -674,12 +727,8 @@ translation_make(const P2pRelation *described, const RpSlotVersion *version, con
 static Oid
 table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *deps)
 {
-	const ListCell *cell;
-
-	foreach(cell, renames)
+	for (Change *change = renames; change != NULL; change = change->next_rename)
 	{
-		Change *change = lfirst(cell);
-
 		if (strcmp(change->what.schema, now->schema) != 0 ||
 			strcmp(change->what.table, now->name) != 0 || is_seen(change, version, deps))
 			continue;
@@ -706,14 +755,10 @@ bool
 rp_translate_has_missed(Oid relation, char kind, const RpSlotVersion *version,
 						const P2pVector *deps)
 {
-	const ListCell *cell;
-
 	if (stale)
 		changes_load();
-	foreach(cell, changes_of(relation))
+	for (Change *change = changes_of(relation).first; change != NULL; change = change->later)
 	{
-		Change *change = lfirst(cell);
-
 		if (change->what.kind == kind && !is_seen(change, version, deps))
 			return true;
 	}
@@ -739,15 +784,10 @@ bool
 rp_translate_may_be_null(Oid relation, const char *column, const RpSlotVersion *version,
 						 const P2pVector *deps)
 {
-	const List *own;
-
 	if (stale)
 		changes_load();
-	own = changes_of(relation);
-	for (int i = list_length(own) - 1; i >= 0; i--)
+	for (Change *change = changes_of(relation).last; change != NULL; change = change->earlier)
 	{
-		Change *change = list_nth(own, i);
-
 		if (change->what.kind == RP_COLUMN_RENAMED && strcmp(change->what.new_name, column) == 0)
 			column = change->what.column;
 		if (change->what.kind == RP_COLUMN_REQUIRED && strcmp(change->what.column, column) == 0 &&
