@@ -53,6 +53,9 @@ void rp_check_origins(RpHealthRun *run);
 /* Check whether the change logs are near their limit, and which member prevents trimming. */
 void rp_check_log_size(RpHealthRun *run);
 
+/* Say what is kept until all members have applied it, and for whom. This is never a finding. */
+void rp_check_kept(RpHealthRun *run);
+
 /* Report that replp2p.unreachable_peers blocks links on purpose. */
 void rp_check_drill(RpHealthRun *run);
 

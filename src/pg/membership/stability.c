@@ -367,7 +367,7 @@ trim_versions(RpNode *node, StableSeqs *stable)
 	TransactionId before = rp_capture_progress(node).captured_below;
 
 	if (TransactionIdIsNormal(before))
-		(void) rp_versions_trim(rp_versions_full_xid(before), entry_is_stable, stable);
+		rp_versions_trim(rp_versions_full_xid(before), entry_is_stable, stable);
 }
 
 /* Return whether an entry's transaction is stable. */

@@ -470,7 +470,7 @@ rp_versions_retain(RpVersionKeep keep, void *arg)
  * Remove the first files as long as all their entries are stable. This is not durable: a file that
  * comes back after a crash has the same stable entries and is removed the next time.
  */
-uint64
+void
 rp_versions_trim(uint64 before, RpVersionStable stable, void *arg)
 {
 	for (;;)
@@ -491,7 +491,23 @@ rp_versions_trim(uint64 before, RpVersionStable stable, void *arg)
 					errmsg("could not remove file \"%s\": %m", path));
 		pg_atomic_fetch_add_u64(generation, 1);
 	}
-	return (uint64) known_count * PIECE_BYTES;
+}
+
+/* This does not attach, which would create the index of a node that is being removed. */
+uint64
+rp_versions_bytes(void)
+{
+	char *path = psprintf("%s/" VERSIONS_FOLDER, rp_directory_path(MyDatabaseId));
+	DIR *dir = AllocateDir(path);
+	struct dirent *file;
+	uint64 bytes = 0;
+
+	if (dir == NULL && errno == ENOENT)
+		return 0;
+	while ((file = ReadDir(dir, path)) != NULL)
+		bytes += strlen(file->d_name) == PIECE_NAME_LENGTH ? PIECE_BYTES : 0;
+	FreeDir(dir);
+	return bytes;
 }
 
 /* Return whether all entries of a piece are stable. The callback must not use the index. */

@@ -79,10 +79,12 @@ void rp_versions_retain(RpVersionKeep keep, void *arg);
 typedef bool (*RpVersionStable)(const RpVersionEntry *entry, void *arg);
 /*
  * Remove the oldest files of the version index. Stop at the first file that covers an xid >=
- * before, or has an entry for which stable(entry, arg) returns false. Return the size of the
- * remaining files in bytes. No process may store an entry for an xid < before any more.
+ * before, or has an entry for which stable(entry, arg) returns false. No process may store an entry
+ * for an xid < before any more.
  */
-uint64 rp_versions_trim(uint64 before, RpVersionStable stable, void *arg);
+void rp_versions_trim(uint64 before, RpVersionStable stable, void *arg);
+/* Return the size of the files of the version index. */
+uint64 rp_versions_bytes(void);
 /* Callback of rp_versions_scan(). It may look up and store entries. */
 typedef void (*RpVersionVisit)(uint64 xid, const RpVersionEntry *entry, void *arg);
 /* Call visit for every entry of the version index with first <= xid < end, in ascending order. */
