@@ -129,7 +129,11 @@ is_recent(int64 at_us)
 	return at_us != 0 && at_us > rp_monotonic_us() - RP_CLONE_ENDED_US;
 }
 
-/* Return whether a member copies from this node. It sends no states before its copy is complete. */
+/*
+ * Return whether a member copies from this node. It sends no states before its copy is complete.
+ * The keeper of its snapshot does not count, because that outlives a lost server
+ * (transfer/keeper.c).
+ */
 static bool
 is_copying(RpNode *node, const P2pId *id)
 {
@@ -137,8 +141,12 @@ is_copying(RpNode *node, const P2pId *id)
 
 	LWLockAcquire(&node->copying->lock, LW_SHARED);
 	for (int i = 0; i < RP_MAX_COPYING; i++)
-		found |= node->copying->entries[i].pid != 0 && !node->copying->entries[i].one_table &&
-				 p2p_id_compare(&node->copying->entries[i].peer, id) == 0;
+	{
+		const RpCopying *entry = &node->copying->entries[i];
+
+		found |= entry->pid != 0 && !entry->one_table && !entry->keeps &&
+				 p2p_id_compare(&entry->peer, id) == 0;
+	}
 	LWLockRelease(&node->copying->lock);
 	return found;
 }
