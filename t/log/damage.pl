@@ -119,7 +119,17 @@ sub critical
 	return $g->eventually($name, "SELECT count(*) > 0 FROM replp2p.health() WHERE status = 'CRITICAL' AND check_name = '$check' AND heard IS NULL");
 }
 
+# Return the batches of a that a node has, as the records of a foreign log.
+sub batches_on
+{
+	my $bytes = content(last_segment($g->log_folder($_[0], 'a')));
+
+	return join '', map { substr($bytes, $_->[0], $_->[1] - $_->[0]) } batches($bytes, 0);
+}
+
 # Damage b's log of origin a while b is stopped. Test that the log is as before after the start.
+# An emptied log begins where that of its source does. A node has not got what was stable when it
+# joined, so the logs of a, b and c can begin with different batches.
 sub offline_foreign
 {
 	my ($what, $damage) = @_;
@@ -129,8 +139,11 @@ sub offline_foreign
 	my $offset = -s $b->logfile;
 	$damage->($file);
 	$b->start;
-	$b->wait_for_log(qr/removed \d+ bytes from the end of change log/, $offset);
-	ok($g->wait_until(sub { content($file) eq $before }), "$what: the log is the same again, byte for byte");
+	$b->wait_for_log(qr/removed \d+ bytes from the end of change log.*\n.*now ends at sequence number \d+\./, $offset);
+	my $is_emptied = slurp_file($b->logfile, $offset) =~ /now ends at sequence number 0\./;
+	my @expected = $is_emptied ? map { batches_on($_) } ('a', 'c') : $before;
+	ok($g->wait_until(sub { my $now = content(last_segment($foreign) // $file); grep { $_ eq $now } @expected }),
+		"$what: the log is the same again, byte for byte");
 	write_on('a');
 	whole($what);
 }
