@@ -1,6 +1,6 @@
 # The clock of one node steps back and forth, by an hour and by milliseconds, while all three nodes
 # write the same rows. All nodes end the same, with everything that each node has committed. The
-# stamps of each origin always increase, as the commit records of the nodes that applied them prove.
+# stamps of each origin always increase, as the WAL of the nodes that applied them proves.
 # Three things that wait for a time of day must not wait an hour because the clock was set back: the
 # retry of a failed change, the position that capture writes, and the restart of a worker.
 #
@@ -10,6 +10,8 @@ use warnings;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
+use List::Util qw(min);
+use Time::Local qw(timegm);
 use Replp2p;
 
 my $EACH = 30;				# transactions of the stepping node between two steps, at least
@@ -86,27 +88,80 @@ ok($g->eventually($_, "SELECT sum(lag_transactions) = 0 FROM replp2p.stat_lag"),
 	foreach $g->names;
 Replp2p::figure('conflicts met on a: ' . $g->sql('a', 'SELECT sum(conflicts) FROM replp2p.stat_lag'));
 
-# Return the commits of a node from its WAL: [time, origin, seq, stamp, number of the origin's
-# transactions in it]. If there are several, each is a subtransaction.
+# Return the bytes of a WAL record, without the headers of pages.
+sub wal_record
+{
+	my ($name, $lsn, $length) = @_;
+	my ($page_size, $segment_size) = (8192, 16 << 20);
+	my $bytes = '';
+
+	while (length $bytes < $length)
+	{
+		$lsn += $lsn % $segment_size ? 24 : 40 if $lsn % $page_size == 0;
+		my $file = sprintf('%s/pg_wal/%08X%08X%08X', $g->node($name)->data_dir, 1, $lsn >> 32, ($lsn & 0xFFFFFFFF) / $segment_size);
+		open(my $f, '<:raw', $file) or die "$file: $!";
+		sysseek($f, $lsn % $segment_size, 0);
+		$lsn += sysread($f, $bytes, min($length - length $bytes, $page_size - $lsn % $page_size), length $bytes) || die "$file ends";
+	}
+	return $bytes;
+}
+
+# Return the subtransactions in the note of a commit group, each as [origin, seq, stamp]: see
+# wal_note.c and commit_group_note.c. The short form has only the origin of the commit record.
+sub grouped
+{
+	my ($record, $origin) = @_;
+	my $magic = pack('L', 0x72703201);
+	my ($kind, $note) = $record =~ /\A.{24}.*?\Q$magic\E.{4}(.)(.*)\z/s or die 'not a note';
+
+	return map { [ reverse unpack('x4 q Q S', $_) ] } unpack('(a22)*', $note) if ord $kind == 8;
+	die 'not the note of a commit group' if ord $kind != 5;
+	my ($seq, @stamps) = unpack('Q (x4 q)*', $note);
+	return map { [ $origin, $seq++, $_ ] } @stamps;
+}
+
+# Return a time of pg_waldump as a stamp: microseconds since 2000.
+sub stamp
+{
+	my ($year, $month, $day, $hour, $minute, $second, $us) = $_[0] =~ /\d+/g;
+
+	return (timegm($second, $minute, $hour, $day, $month - 1, $year) - timegm(0, 0, 0, 1, 0, 2000)) * 1_000_000 + $us;
+}
+
+# Return the commits of a node from its WAL: [time, transactions of other nodes in it], each of
+# those as [origin, seq, stamp]. If there are several, each has a subtransaction or two, and the
+# last note before the commit record lists them.
 sub commits
 {
 	my ($name) = @_;
 	local $ENV{TZ} = 'UTC';
 	my $log = $g->node($name)->data_dir . '/pg_wal';
 	my $file = $g->sql($name, "SELECT pg_walfile_name('$start{$name}')");
+	# apply commits asynchronously
+	$g->sql($name, q{SELECT pg_logical_emit_message(true, 'flush', '')});
 	my $end = $g->sql($name, 'SELECT pg_current_wal_flush_lsn()');
-	my ($out, $err) = run_command([ 'pg_waldump', '-p', $log, '-r', 'Transaction', '-s', $start{$name}, '-e', $end, $file ]);
-	my @commits;
+	my ($out, $err) = run_command([ 'pg_waldump', '-p', $log, '-s', $start{$name}, '-e', $end, $file ]);
+	my (@commits, %note);
 
 	foreach my $line (split /\n/, $out)
 	{
-		next unless $line =~ /desc: COMMIT (\S+ \S+) UTC/;
-		my $time = $1;
-		my ($origin, $high, $low, $stamp) =
-			$line =~ m{origin: node (\d+), lsn ([0-9A-F]+)/([0-9A-F]+), at (\S+ \S+) UTC};
-		my ($subxacts) = $line =~ /subxacts: ([\d ]+)/;
-		my @members = split ' ', $subxacts // '0';
-		push @commits, [ $time, $origin // 0, hex($high // 0) << 32 | hex($low // 0), $stamp, scalar @members ];
+		my ($length, $xid, @lsn) = $line =~ m{/ *(\d+), tx: +(\d+), lsn: (\w+)/(\w+),} or next;
+		$note{$xid} = [ hex($lsn[0]) << 32 | hex($lsn[1]), $length ] if $line =~ /desc: NOOP/;
+		my ($time) = $line =~ /desc: COMMIT (\S+ \S+) UTC/ or next;
+		my ($origin, $high, $low, $at) = $line =~ m{origin: node (\d+), lsn (\w+)/(\w+), at (\S+ \S+) UTC};
+		my @applied = $origin ? [ $origin, hex($high) << 32 | hex($low), stamp($at) ] : ();
+
+		if ($origin && $line =~ /subxacts: ([\d ]+)/)
+		{
+			my @subxacts = split ' ', $1;
+			my @noted = grouped(wal_record($name, @{ $note{$xid} }), $origin);
+			my ($named, %seen) = "@{ $applied[0] }";
+
+			@applied = grep { !$seen{"@$_"}++ } @noted;
+			my ($last) = grep { $_->[0] == $origin } reverse @applied;
+			die "the note does not fit $line" if @noted != @subxacts || "@$last" ne $named;
+		}
+		push @commits, [ $time, @applied ];
 	}
 	return @commits;
 }
@@ -127,14 +182,14 @@ foreach my $name ($g->names)
 	my (%seq, %stamp, @wrong);
 	my $applied = 0;
 
-	foreach my $commit (grep { $_->[1] } commits($name))
+	foreach my $transaction (map { @$_[ 1 .. $#$_ ] } commits($name))
 	{
-		my (undef, $origin, $seq, $at, $n) = @$commit;
-		$applied += $n;
+		my ($origin, $seq, $at) = @$transaction;
+		$applied++;
 		push @wrong, "origin $origin: seq $seq after $seq{$origin}"
-			if $seq{$origin} && $seq != $seq{$origin} + $n;
+			if $seq{$origin} && $seq != $seq{$origin} + 1;
 		push @wrong, "origin $origin: seq $seq has $at after $stamp{$origin}"
-			if $stamp{$origin} && $at le $stamp{$origin};
+			if $stamp{$origin} && $at <= $stamp{$origin};
 		$seq{$origin} = $seq;
 		$stamp{$origin} = $at;
 	}
