@@ -207,6 +207,13 @@ sub group
 	{
 		$self->turn_is_free($_) foreach @$names;
 	}
+	# so that each node can lose its state at once, and each other one can be its sponsor
+	foreach my $name (@$names[ 1 .. $#$names ])
+	{
+		my $begins = $self->sql($name, 'SELECT origin, oldest_seq FROM replp2p.stat_log WHERE oldest_seq > 1');
+
+		$self->position_is_current(split /\|/) foreach split /\n/, $begins;
+	}
 	return $self;
 }
 
@@ -637,6 +644,20 @@ sub seq
 
 	$self->captured($name);
 	return $self->sql($name, 'SELECT seq FROM replp2p.stat_capture');
+}
+
+# Wait until the sent position of a node has reached a seq, by default that of its last commit: see
+# sent_position.c. A new member lacks the logs for an earlier position. If it is the sponsor when
+# the node joins again, every row that differs counts as a local write, and none is published.
+sub position_is_current
+{
+	my ($self, $name, $seq) = @_;
+
+	$seq //= $self->seq($name);
+	$self->wait_until(sub {
+		my $mark = $self->sql($name, q{SELECT encode(mark, 'hex') FROM replp2p.sent_mark});
+		return $mark ne '' && unpack('Q', pack('H*', $mark)) >= $seq;
+	}) or confess "the sent position of $name does not reach $seq";
 }
 
 # Return the rows of a table with the columns id, u and n, and its displaced rows.

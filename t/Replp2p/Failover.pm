@@ -23,7 +23,7 @@ sub standby_add
 	$g->set('a', 'synchronous_standby_names', $name);
 	$g->eventually('a', q{SELECT bool_or(sync_state = 'sync') FROM pg_stat_replication}) or die 'not synchronous';
 	$g->sync;
-	$g->eventually('a', 'SELECT count(*) = 1 FROM replp2p.sent_mark') or die 'no mark';
+	$g->position_is_current('a');
 	return $standby;
 }
 

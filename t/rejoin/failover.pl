@@ -60,7 +60,7 @@ sub takes_over
 }
 
 my $ledger = Replp2p::Ledger->start(a => "$hosts target_session_attrs=read-write", b => $g->node('b')->connstr('postgres'));
-$g->eventually('a', 'SELECT count(*) = 1 FROM replp2p.sent_mark');
+$g->position_is_current('a');
 foreach my $switch ([ 0, 1 ], [ 1, 0 ])
 {
 	my ($from, $to) = @$switch;

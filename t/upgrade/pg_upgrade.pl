@@ -100,6 +100,7 @@ cases([],
 		unlike($g->node('b')->log_text, qr/comparing all|all rows of table/, 'it reads no table, despite a schema change');
 		equal($g);
 
+		$g->position_is_current('a');
 		$g->set('b', 'replp2p.unreachable_peers', 'a');
 		$g->sql('a', q{UPDATE large SET v = 'unsent' WHERE id = 3});
 		is(pg_upgrade($g, 'a', unprepared_conf), '', 'pg_upgrade without a preparation');
