@@ -11,9 +11,9 @@
  *	  KIND WHAT ANSWERS ONE_IN SEED
  *
  * It damages about one in ONE_IN requests of this kind (p2p_message.h), or with ANSWERS = 1 the
- * answers to them. WHAT is their second byte, or 0 for any. If it is not 0, the connection ends at
- * the next request after a damaged answer, and before the last list of a join. Each damage adds a
- * byte to the file ORDER.done.
+ * answers to them. WHAT is their second byte, also within SEVERAL (p2p_copy.h), or 0 for any. If it
+ * is not 0, the attempt of a join fails at the next request after a damaged answer, and before its
+ * last list. Each damage adds a byte to the file ORDER.done.
  *
  * The entries of vectors are left alone: a greater seq only makes the other node wait.
  */
@@ -55,10 +55,11 @@ static P2pId ids[MAX_KEYS];
 static int nkeys;
 static uint8_t welcome[P2P_WELCOME_MAX_SIZE];
 static size_t welcome_length;
-static uint8_t asked[2];   /* first bytes of the last request */
+static uint8_t asked[2];   /* first bytes of the request that is being answered */
+static P2pReader several;  /* the requests after it in SEVERAL */
 static bool exchanges;     /* the last statement was a message */
 static bool is_stranger;   /* its key is in no file: pass everything on */
-static bool ends;          /* at the next request */
+static bool ends;          /* the attempt of a join, at the next request */
 static unsigned *ncounted; /* messages that an order has applied to, in all processes */
 
 /* End this connection unless the condition is true. */
@@ -165,6 +166,35 @@ damage(uint8_t *bytes, size_t length, size_t first)
 	}
 }
 
+/* Go on to the next request of SEVERAL, if there is one. */
+static void
+several_next(void)
+{
+	static P2pCopy copy;
+
+	if (p2p_reader_left(&several) > 0 && p2p_get_copy_of_several(&several, &copy) == P2P_OK)
+		asked[1] = (uint8_t) copy.what;
+}
+
+/* Note what a plain request asks for. */
+static void
+request_note(const uint8_t *plain, size_t length)
+{
+	static uint8_t kept[MAX_MESSAGE];
+	static P2pCopy copy;
+	P2pReader r;
+
+	memcpy(asked, plain, sizeof(asked));
+	several = (P2pReader) {0};
+	if (asked[0] != P2P_MSG_COPY || asked[1] != P2P_COPY_SEVERAL)
+		return;
+	memcpy(kept, plain, length);
+	p2p_reader_init(&r, kept + 1, length - 1);
+	require(p2p_get_copy(&r, &copy) == P2P_OK);
+	p2p_reader_init(&several, copy.keys, copy.keys_length);
+	several_next();
+}
+
 /* Carry out the order for a plain message, and return its new length. */
 static size_t
 order_obey(uint8_t *plain, size_t length, bool is_answer)
@@ -182,8 +212,10 @@ order_obey(uint8_t *plain, size_t length, bool is_answer)
 	if (fscanf(file, "%u %u %u %u %u", &kind, &what, &answers, &one_in, &order_seed) != 5)
 		kind = 0;
 	fclose(file);
-	require(kind != P2P_MSG_COPY || asked[0] != kind || asked[1] != P2P_COPY_LEFT_MEMBERS ||
-			what == 0);
+	/* A join would continue after a broken connection. So make the server refuse the request. */
+	if (!is_answer && asked[0] == P2P_MSG_COPY &&
+		(ends || (kind == P2P_MSG_COPY && what != 0 && asked[1] == P2P_COPY_LEFT_MEMBERS)))
+		return 2;
 	if (kind != asked[0] || (what != 0 && what != asked[1]) || answers != is_answer ||
 		length <= first || (is_answer && plain[0] != P2P_MSG_COPY_REPLY))
 		return length;
@@ -240,10 +272,12 @@ message_pass(Side *from, Side *to, const uint8_t *bytes, size_t length, P2pWrite
 	else
 	{
 		require(p2p_session_unseal(&from->session, bytes, length, plain, &length) == P2P_OK);
-		require(from == &server || !ends);
 		if (from == &client)
-			memcpy(asked, plain, sizeof(asked));
+			request_note(plain, length);
 		length = order_obey(plain, length, from == &server);
+		/* the second byte marks the last reply of an answer, and is never damaged */
+		if (from == &server && plain[0] == P2P_MSG_COPY_REPLY && plain[1] != 0)
+			several_next();
 		require(p2p_session_seal(&to->session, plain, length, frame, sizeof(frame), &length) ==
 				P2P_OK);
 		p2p_put_bytes(out, frame, length);
