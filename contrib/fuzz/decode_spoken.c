@@ -185,12 +185,14 @@ fuzz_pull(const uint8_t *bytes, size_t length)
 	r = behind_kind(&w);
 	FUZZ_REQUIRE(p2p_get_pull(&r, &again) == P2P_OK);
 	FUZZ_REQUIRE(again.wait_ms == pull.wait_ms && again.max_bytes == pull.max_bytes &&
-				 again.max_replies == pull.max_replies && again.nwants == pull.nwants);
+				 again.max_replies == pull.max_replies && again.nwants == pull.nwants &&
+				 again.reply_bytes == pull.reply_bytes && again.continues == pull.continues);
 	for (uint32_t i = 0; i < pull.nwants; i++)
 		FUZZ_REQUIRE(p2p_origin_equal(&again.wants[i].origin, &pull.wants[i].origin) &&
 					 again.wants[i].after_seq == pull.wants[i].after_seq &&
 					 again.wants[i].parts == pull.wants[i].parts &&
-					 again.wants[i].from_start == pull.wants[i].from_start);
+					 again.wants[i].from_start == pull.wants[i].from_start &&
+					 again.wants[i].offset == pull.wants[i].offset);
 }
 
 /* A fragment lies within its batch, and has only one encoding. */

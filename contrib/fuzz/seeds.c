@@ -201,6 +201,11 @@ seed_bodies(void)
 		p2p_put_pull_reply_start(&w);
 		p2p_put_block(&w, whole, batch.header_length + length);
 		p2p_put_block(&w, whole, 200);
+		p2p_put_fragment(&w, &(P2pFragment) {.origin = batch.origin,
+											 .span = batch.span,
+											 .batch_length = batch.header_length + length,
+											 .offset = 100,
+											 .bytes = {whole + 100, 100}});
 		put_writer("pull_reply", n, &w, 1);
 		put_message(&w);
 
@@ -281,7 +286,8 @@ seed_messages(void)
 						   .max_bytes = 1 << 20,
 						   .max_replies = 64,
 						   .nwants = 2,
-						   .wants = {{{{{1}}, 1}, 7, 0, false, 0}, {{{{2}}, 1}, 0, 3, true, 0}}};
+						   .wants = {{.origin = {{{1}}, 1}, .after_seq = 7},
+									 {.origin = {{{2}}, 1}, .parts = 3, .from_start = true}}};
 	static P2pJoin join = {{1}, "b", "host=b dbname=app", 150018, "UTF8"};
 	static P2pJoinReply reply = {"replp2p", {{{3}}, 1}, "a", 12};
 	static P2pCopy copy = {
@@ -333,7 +339,11 @@ seed_messages(void)
 	p2p_put_pull(&w, &pull);
 	put_writer("pull", 0, &w, 1);
 	put_message(&w);
-	p2p_put_pull(&w, &(P2pPull) {.nwants = 1, .wants = {{.offset = 300}}, .reply_bytes = 100});
+	pull.wants[0].offset = 300;
+	pull.reply_bytes = 100;
+	pull.continues = true;
+	p2p_put_pull(&w, &pull);
+	put_writer("pull", 1, &w, 1);
 	put_message(&w);
 	p2p_put_pull_reply_start(&w);
 	p2p_put_fragment(&w, &(P2pFragment) {.batch_length = 9, .bytes = {(const uint8_t *) "P2", 2}});
