@@ -131,8 +131,10 @@ our @SECTIONS = (
 		'TPC-B on all nodes', 'a fifth node', 'disk of all nodes', 'a holder killed' ],
 	[ 'Flow control', 'flow, receiver can apply', 'flow off, origin', 'flow off, greatest lag after 5 s',
 		'flow on, greatest lag by max_lag', 'flow on, origin by receiver' ],
-	[ 'A node of an idle group', map { my $what = $_; map { "$_ nodes, $what" } 3, 6, 12, 25 }
-			'sessions', 'private memory', 'idle cpu', 'idle wire' ],
+	[ 'A node of a mesh', map { my $what = $_; map { "$_ nodes, $what" } 3, 6, 12, 24 }
+			'sessions', 'private memory', 'idle cpu', 'idle wire', 'one row a second' ],
+	[ 'Two hubs and 48 spokes', map { "spokes, $_" } (map { ("$_, received", "$_, cpu") } 'one row a second', '17 off'),
+		'findings on a hub', 'wait_for_replication()', '17 off', 'equal nodes at the end' ],
 	[ 'Schema changes', 'schema, 900 small changes', 'schema, 900 temporary tables',
 		map { "schema, dump of 500 tables$_" } '', ', asleep', ', waits' ],
 	[ 'Many tables and partitions', map { ("objects, $_, cpu", "objects, $_, memory") } @Bench::Objects::NAMES ],

@@ -46,6 +46,12 @@
 /* So many bytes can arrive before the handshake has ended, or in addition to a frame. */
 #define MAX_OVERHEAD_BYTES (1024 * 1024)
 
+/*
+ * A step on a channel may take at least this long. If a line becomes slow, a reply waits for all
+ * that the tunnel has sent ahead for other channels. The tunnel itself notices a dead line.
+ */
+#define CHANNEL_TIMEOUT_US (120 * USECS_PER_SEC)
+
 /* In a verbose error of libpq: ERRCODE_TOO_MANY_CONNECTIONS. */
 #define TOO_MANY_TEXT " 53300: "
 
@@ -603,6 +609,8 @@ link_send_message(RpLink *link, const void *bytes, size_t length)
 	const int lengths[1] = {(int) length};
 	const int formats[1] = {1};
 
+	if (link->channel != NULL)
+		link->timeout_us = Max(link->timeout_us, CHANNEL_TIMEOUT_US);
 	link->deadline_us = rp_monotonic_us() + link->timeout_us;
 	if (link->channel != NULL)
 	{
