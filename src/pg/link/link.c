@@ -2,10 +2,8 @@
  * link.c
  *	  A connection to one peer, from the client's side. link.h has the states and the interface.
  *
- * Each message is sent by CALL replp2p.exchange($1). This statement is prepared once for each
- * connection, and its argument and result are binary. A connection runs one statement at a time. So
- * one request is open, or several in libpq's pipeline mode, whose replies come in order.
- * Four rules:
+ * transport.c moves the bytes. A connection runs one statement at a time. So one request is open,
+ *or several in libpq's pipeline mode, whose replies come in order. Four rules:
  *
  * - Nothing blocks. Threads of the C library look up host names (host_names.c), and the connection
  *   is non-blocking. Connecting and requests fail if they make no progress for some time.
@@ -22,9 +20,6 @@
  */
 #include "postgres.h"
 
-#include <sys/ioctl.h>
-
-#include "catalog/pg_type_d.h"
 #include "portability/instr_time.h"
 #include "storage/fd.h"
 #include "storage/latch.h"
@@ -43,8 +38,6 @@
 #define LAST_BACKOFF_MS 5000
 /* A reply buffer larger than this is freed before the next request. */
 #define REPLY_KEEP_BYTES (8 * 1024 * 1024)
-/* So many bytes can arrive before the handshake has ended, or in addition to a frame. */
-#define MAX_OVERHEAD_BYTES (1024 * 1024)
 
 /*
  * A step on a channel may take at least this long. If a line becomes slow, a reply waits for all
@@ -55,28 +48,20 @@
 /* In a verbose error of libpq: ERRCODE_TOO_MANY_CONNECTIONS. */
 #define TOO_MANY_TEXT " 53300: "
 
-#define EXCHANGE_SQL "CALL replp2p.exchange($1)"
-#define EXCHANGE_NAME "replp2p_exchange"
-
 static void close_callback(void *arg);
 static void link_close(RpLink *link);
 static RpLinkEvent link_fail(RpLink *link, const char *prefix, const char *text);
 static RpLinkEvent link_step_idle(RpLink *link);
 static RpLinkEvent link_open_channel(RpLink *link);
 static RpLinkEvent link_step_resolving(RpLink *link);
-static bool link_start_connection(RpLink *link);
 static RpLinkEvent link_step_connecting(RpLink *link, bool socket_ready);
 static RpLinkEvent link_check_backend(RpLink *link);
 static RpLinkEvent link_prepare_statement(RpLink *link);
 static RpLinkEvent link_send_hello(RpLink *link);
 static void link_send_request(RpLink *link, const void *request, size_t length, int64 timeout_ms,
 							  bool streams);
-static bool link_send_message(RpLink *link, const void *bytes, size_t length);
-static bool link_flush_output(RpLink *link);
 static RpLinkEvent link_step_ready(RpLink *link, bool socket_ready);
 static RpLinkEvent link_step_waiting(RpLink *link, bool socket_ready);
-static bool link_transfer(RpLink *link);
-static bool link_collect_results(RpLink *link, bool *complete);
 static RpLinkEvent link_take_result(RpLink *link);
 static RpLinkEvent link_take_row(RpLink *link);
 static RpLinkEvent link_take_packet(RpLink *link);
@@ -137,23 +122,12 @@ link_close(RpLink *link)
 	if (link->resolve != NULL)
 		rp_resolve_free(link->resolve);
 	link->resolve = NULL;
-	PQclear(link->result);
-	link->result = NULL;
-	PQfinish(link->conn);
-	link->conn = NULL;
-	if (link->channel != NULL)
-		rp_channel_close(link->channel);
-	link->channel = NULL;
-	if (link->has_fd)
-		ReleaseExternalFD();
-	link->has_fd = false;
+	rp_transport_close(&link->transport);
 	p2p_session_end(&link->session);
-	link->flushing = false;
 	link->streams = false;
 	link->replied = false;
 	link->queued = 0;
 	link->pause_us = 0;
-	link->unproven = 0;
 	link->state = RP_LINK_IDLE;
 	link->sockets++;
 }
@@ -176,16 +150,14 @@ rp_link_peer_speaks(const RpLink *link)
 pgsocket
 rp_link_socket(const RpLink *link)
 {
-	if (link->channel != NULL)
-		return link->channel->socket;
-	return link->conn != NULL ? PQsocket(link->conn) : PGINVALID_SOCKET;
+	return rp_transport_socket(&link->transport);
 }
 
 PGconn *
 rp_link_connection(RpLink *link)
 {
-	Assert(link->state == RP_LINK_READY && link->conn != NULL);
-	return link->conn;
+	Assert(link->state == RP_LINK_READY && link->transport.conn != NULL);
+	return link->transport.conn;
 }
 
 /* Return what to wait for on the socket. */
@@ -206,7 +178,7 @@ rp_link_wants(const RpLink *link)
 		case RP_LINK_READY:
 		case RP_LINK_BUSY:
 			return (link->pause_us == 0 ? WL_SOCKET_READABLE : 0) |
-				   (link->flushing ? WL_SOCKET_WRITEABLE : 0);
+				   (link->transport.flushing ? WL_SOCKET_WRITEABLE : 0);
 	}
 	return 0;
 }
@@ -239,29 +211,11 @@ rp_link_timeout(const RpLink *link, int64 now_us)
 	return until <= now_us ? 0 : rp_timeout_ms(until - now_us);
 }
 
-/*
- * Count the bytes that libpq is about to read, and return whether they are too many. Most replies
- * need only one read, so the first one costs no system call.
- */
-static bool
-link_is_flooded(RpLink *link)
-{
-	int waiting = 0;
-
-	if (link->channel != NULL)
-		link->unproven = rp_queue_length(&link->channel->replies);
-	else if (link->unproven > 0 && link->conn != NULL)
-		(void) ioctl(PQsocket(link->conn), FIONREAD, &waiting);
-	link->unproven += Max(waiting, 1);
-	return link->unproven >
-		   MAX_OVERHEAD_BYTES + (rp_link_is_open(link) ? P2P_MAX_MESSAGE + P2P_MAX_MESSAGE / 8 : 0);
-}
-
 /* Continue as far as possible without waiting. */
 RpLinkEvent
 rp_link_step(RpLink *link, bool socket_ready)
 {
-	if (socket_ready && link_is_flooded(link))
+	if (socket_ready && rp_transport_is_flooded(&link->transport, rp_link_is_open(link)))
 		return link_fail(link, NULL, "too many bytes have arrived without a valid reply");
 	switch (link->state)
 	{
@@ -340,9 +294,7 @@ link_fail(RpLink *link, const char *prefix, const char *text)
 	snprintf(link->error, sizeof(link->error), "%s%s%s", prefix != NULL ? prefix : "",
 			 prefix != NULL ? ": " : "", clean);
 	link->is_full = strstr(text, TOO_MANY_TEXT) != NULL;
-	link->was_cut = link->channel != NULL
-						? link->channel->is_closed
-						: link->conn != NULL && PQstatus(link->conn) == CONNECTION_BAD;
+	link->was_cut = rp_transport_is_cut(&link->transport);
 	link_close(link);
 	link->incompatible = false;
 	link->restarts = false;
@@ -356,7 +308,7 @@ link_step_idle(RpLink *link)
 {
 	char *error;
 
-	Assert(link->conn == NULL && link->resolve == NULL && !link->has_fd);
+	Assert(link->transport.conn == NULL && link->resolve == NULL && !link->transport.has_fd);
 	if (rp_monotonic_us() < link->retry.due_us)
 		return RP_LINK_NOTHING;
 	link->timeout_us = (int64) rp_connect_timeout_s * 1000000;
@@ -376,11 +328,11 @@ link_open_channel(RpLink *link)
 	MemoryContext old = MemoryContextSwitchTo(link->context);
 	const char *error = "too many files are open";
 
-	link->has_fd = AcquireExternalFD();
-	if (link->has_fd)
-		link->channel = rp_channel_open(&link->target.peer, &error);
+	link->transport.has_fd = AcquireExternalFD();
+	if (link->transport.has_fd)
+		link->transport.channel = rp_channel_open(&link->target.peer, &error);
 	MemoryContextSwitchTo(old);
-	if (link->channel == NULL)
+	if (link->transport.channel == NULL)
 		return link_fail(link, NULL, error);
 	link->is_full = false;
 	link->sockets++;
@@ -392,6 +344,7 @@ static RpLinkEvent
 link_step_resolving(RpLink *link)
 {
 	char *error;
+	bool is_started;
 
 	switch (rp_resolve_poll(link->resolve, &error))
 	{
@@ -404,45 +357,20 @@ link_step_resolving(RpLink *link)
 	}
 	if (!AcquireExternalFD())
 		return link_fail(link, NULL, "too many files are open");
-	link->has_fd = true;
-	if (!link_start_connection(link))
-		return link_fail(link, NULL,
-						 link->conn != NULL ? PQerrorMessage(link->conn) : "out of memory");
-	return RP_LINK_NOTHING;
-}
-
-/* Ignore notices of the server, which libpq would print. */
-static void
-ignore_notice(void *arg, const PGresult *result)
-{
-	(void) arg;
-	(void) result;
-}
-
-/* Start the libpq connection. */
-static bool
-link_start_connection(RpLink *link)
-{
-	const char **keywords;
-	const char **values;
-
-	rp_resolve_parameters(link->resolve, link->attempts++, link->target.application_name, &keywords,
-						  &values);
-	link->conn = PQconnectStartParams(keywords, values, 0);
+	link->transport.has_fd = true;
+	is_started = rp_transport_connect(&link->transport, link->resolve, link->attempts++,
+									  link->target.application_name);
 	link->sockets++;
-	pfree(keywords);
-	pfree(values);
 	rp_resolve_free(link->resolve);
 	link->resolve = NULL;
-	if (link->conn == NULL || PQstatus(link->conn) == CONNECTION_BAD)
-		return false;
-	PQsetNoticeReceiver(link->conn, ignore_notice, NULL);
-	/* the only way to the SQLSTATE of a refused connection */
-	(void) PQsetErrorVerbosity(link->conn, PQERRORS_VERBOSE);
+	if (!is_started)
+		return link_fail(link, NULL,
+						 link->transport.conn != NULL ? PQerrorMessage(link->transport.conn)
+													  : "out of memory");
 	link->polling = PGRES_POLLING_WRITING;
 	link->deadline_us = rp_monotonic_us() + link->timeout_us;
 	link->state = RP_LINK_CONNECTING;
-	return true;
+	return RP_LINK_NOTHING;
 }
 
 /* Continue connecting. The socket may change with each poll. */
@@ -455,20 +383,20 @@ link_step_connecting(RpLink *link, bool socket_ready)
 			return link_fail(link, NULL, "timed out while connecting");
 		return RP_LINK_NOTHING;
 	}
-	link->polling = PQconnectPoll(link->conn);
+	link->polling = PQconnectPoll(link->transport.conn);
 	link->deadline_us = rp_monotonic_us() + link->timeout_us;
 	link->sockets++;
 	switch (link->polling)
 	{
 		case PGRES_POLLING_OK:
 			link->is_full = false;
-			(void) PQsetErrorVerbosity(link->conn, PQERRORS_DEFAULT);
-			if (rp_dsn_is_superuser(link->conn))
+			(void) PQsetErrorVerbosity(link->transport.conn, PQERRORS_DEFAULT);
+			if (rp_dsn_is_superuser(link->transport.conn))
 				return link_fail(link, NULL,
 								 psprintf("the dsn %s", rp_dsn_fault_text(RP_DSN_SUPERUSER)));
 			return link_check_backend(link);
 		case PGRES_POLLING_FAILED:
-			return link_fail(link, NULL, PQerrorMessage(link->conn));
+			return link_fail(link, NULL, PQerrorMessage(link->transport.conn));
 		case PGRES_POLLING_READING:
 		case PGRES_POLLING_WRITING:
 		case PGRES_POLLING_ACTIVE:
@@ -482,9 +410,10 @@ static RpLinkEvent
 link_check_backend(RpLink *link)
 {
 	link->state = RP_LINK_CHECKING;
-	if (PQsetnonblocking(link->conn, 1) != 0 || !PQsendQuery(link->conn, RP_BACKEND_PID_SQL) ||
-		!link_flush_output(link))
-		return link_fail(link, NULL, PQerrorMessage(link->conn));
+	if (PQsetnonblocking(link->transport.conn, 1) != 0 ||
+		!PQsendQuery(link->transport.conn, RP_BACKEND_PID_SQL) ||
+		!rp_transport_flush(&link->transport))
+		return link_fail(link, NULL, PQerrorMessage(link->transport.conn));
 	return RP_LINK_NOTHING;
 }
 
@@ -492,13 +421,20 @@ link_check_backend(RpLink *link)
 static RpLinkEvent
 link_prepare_statement(RpLink *link)
 {
-	const Oid types[1] = {BYTEAOID};
-
 	link->state = RP_LINK_PREPARING;
-	if (!PQsendPrepare(link->conn, EXCHANGE_NAME, EXCHANGE_SQL, 1, types) ||
-		!link_flush_output(link))
-		return link_fail(link, NULL, PQerrorMessage(link->conn));
+	if (!rp_transport_prepare(&link->transport))
+		return link_fail(link, NULL, PQerrorMessage(link->transport.conn));
 	return RP_LINK_NOTHING;
+}
+
+/* Send a message, and begin to wait for its reply. Returns false if that fails. */
+static bool
+link_send_message(RpLink *link, const void *bytes, size_t length)
+{
+	if (link->transport.channel != NULL)
+		link->timeout_us = Max(link->timeout_us, CHANNEL_TIMEOUT_US);
+	link->deadline_us = rp_monotonic_us() + link->timeout_us;
+	return rp_transport_send(&link->transport, bytes, length, link->streams);
 }
 
 /* Start the handshake: send HELLO. */
@@ -525,7 +461,7 @@ link_send_hello(RpLink *link)
 	Assert(!w.overflow);
 	link->state = RP_LINK_GREETING;
 	if (!link_send_message(link, hello, w.length))
-		return link_fail(link, NULL, PQerrorMessage(link->conn));
+		return link_fail(link, NULL, PQerrorMessage(link->transport.conn));
 	return RP_LINK_NOTHING;
 }
 
@@ -550,12 +486,13 @@ rp_link_queue(RpLink *link, const void *request, size_t length, int64 timeout_ms
 	int64 deadline_us = link->queued > 0 ? link->deadline_us : PG_INT64_MAX;
 
 	Assert(!link->replied && (link->queued > 0 || link->state == RP_LINK_READY));
-	if (link->conn != NULL && !PQenterPipelineMode(link->conn))
+	if (link->transport.conn != NULL && !PQenterPipelineMode(link->transport.conn))
 		deadline_us = 0;
 	link->queued++;
 	link_send_request(link, request, length, timeout_ms, false);
 	/* without a Sync of its own, a CALL would run in a transaction block */
-	if (link->conn != NULL && (!PQpipelineSync(link->conn) || !link_flush_output(link)))
+	if (link->transport.conn != NULL &&
+		(!PQpipelineSync(link->transport.conn) || !rp_transport_flush(&link->transport)))
 		deadline_us = 0;
 	link->deadline_us = Min(link->deadline_us, deadline_us); /* sending is no progress */
 }
@@ -601,47 +538,6 @@ link_send_request(RpLink *link, const void *request, size_t length, int64 timeou
 		link->deadline_us = 0; /* the next step reports the failure */
 }
 
-/* Send bytes as a query, or as a packet. On a channel, a later step notices a failure. */
-static bool
-link_send_message(RpLink *link, const void *bytes, size_t length)
-{
-	const char *values[1] = {bytes};
-	const int lengths[1] = {(int) length};
-	const int formats[1] = {1};
-
-	if (link->channel != NULL)
-		link->timeout_us = Max(link->timeout_us, CHANNEL_TIMEOUT_US);
-	link->deadline_us = rp_monotonic_us() + link->timeout_us;
-	if (link->channel != NULL)
-	{
-		rp_packet_put(&link->channel->requests, link->streams ? RP_PACKET_STREAM : RP_PACKET_CALL,
-					  bytes, length);
-		return link_flush_output(link);
-	}
-	return PQsetnonblocking(link->conn, 1) == 0 &&
-		   PQsendQueryPrepared(link->conn, EXCHANGE_NAME, 1, values, lengths, formats, 1) &&
-		   (!link->streams || PQsetSingleRowMode(link->conn) != 0) && link_flush_output(link);
-}
-
-/*
- * Send libpq's output as far as possible without waiting; return false if the connection is broken.
- */
-static bool
-link_flush_output(RpLink *link)
-{
-	RpChannel *channel = link->channel;
-	int left;
-
-	if (channel == NULL)
-		left = PQflush(link->conn);
-	else /* if this fails, the socket is closed, and the next read says so */
-		left = rp_queue_send(&channel->requests, channel->socket)
-				   ? rp_queue_length(&channel->requests)
-				   : 0;
-	link->flushing = left > 0;
-	return left >= 0;
-}
-
 /* No request is running: notice if the peer closes the connection. */
 static RpLinkEvent
 link_step_ready(RpLink *link, bool socket_ready)
@@ -650,18 +546,18 @@ link_step_ready(RpLink *link, bool socket_ready)
 
 	if (!socket_ready)
 		return RP_LINK_NOTHING;
-	if (!link_transfer(link))
-		return link_fail(link, NULL, PQerrorMessage(link->conn));
-	if (link->channel != NULL)
+	if (!rp_transport_continue(&link->transport))
+		return link_fail(link, NULL, PQerrorMessage(link->transport.conn));
+	if (link->transport.channel != NULL)
 		return link_take_packet(link);
 	/*
 	 * PQnotifies() makes libpq parse what has arrived: usually the error with which the server ends
 	 * the session.
 	 */
-	while ((notify = PQnotifies(link->conn)) != NULL)
+	while ((notify = PQnotifies(link->transport.conn)) != NULL)
 		PQfreemem(notify);
-	if (PQstatus(link->conn) == CONNECTION_BAD)
-		return link_fail(link, NULL, PQerrorMessage(link->conn));
+	if (PQstatus(link->transport.conn) == CONNECTION_BAD)
+		return link_fail(link, NULL, PQerrorMessage(link->transport.conn));
 	return RP_LINK_NOTHING;
 }
 
@@ -683,69 +579,26 @@ link_step_waiting(RpLink *link, bool socket_ready)
 		return RP_LINK_NOTHING;
 	}
 	link->deadline_us = rp_monotonic_us() + link->timeout_us;
-	if (socket_ready && !link_transfer(link))
-		return link_fail(link, NULL, PQerrorMessage(link->conn));
+	if (socket_ready && !rp_transport_continue(&link->transport))
+		return link_fail(link, NULL, PQerrorMessage(link->transport.conn));
 	link->replied = false;
-	if (link->channel != NULL)
+	if (link->transport.channel != NULL)
 		return link_take_packet(link);
-	if (!link_collect_results(link, &complete))
+	if (!rp_transport_collect(&link->transport, &complete))
 		return link_fail(link, NULL, "unexpected response from the server");
 	if (complete)
 		return link_take_result(link);
-	return link->result != NULL && PQresultStatus(link->result) == PGRES_SINGLE_TUPLE
+	return link->transport.result != NULL &&
+				   PQresultStatus(link->transport.result) == PGRES_SINGLE_TUPLE
 			   ? link_take_row(link)
 			   : RP_LINK_NOTHING;
-}
-
-/* Read, and send what is left; return false if the connection is broken. */
-static bool
-link_transfer(RpLink *link)
-{
-	RpChannel *channel = link->channel;
-
-	if (channel != NULL)
-		channel->is_closed = !rp_queue_receive(&channel->replies, channel->socket, P2P_MAX_MESSAGE);
-	else if (!PQconsumeInput(link->conn))
-		return false;
-	return !link->flushing || link_flush_output(link);
-}
-
-/*
- * Get the results that are complete, and keep the first. Stop after each row of a result that
- * arrives row by row. Returns false if a result has an unexpected form, such as that of the COPY
- * command, which would never end.
- */
-static bool
-link_collect_results(RpLink *link, bool *complete)
-{
-	while (!PQisBusy(link->conn))
-	{
-		PGresult *result = PQgetResult(link->conn);
-		ExecStatusType status = PQresultStatus(result);
-
-		if (result == NULL)
-		{
-			*complete = true;
-			return true;
-		}
-		if (link->result == NULL && status != PGRES_PIPELINE_SYNC)
-			link->result = result;
-		else
-			PQclear(result);
-		if (status == PGRES_SINGLE_TUPLE && link->result == result)
-			return true;
-		if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK &&
-			status != PGRES_FATAL_ERROR && status != PGRES_PIPELINE_SYNC)
-			return false;
-	}
-	return true;
 }
 
 /* The query is complete: handle the message in its result. */
 static RpLinkEvent
 link_take_result(RpLink *link)
 {
-	PGresult *result = link->result;
+	PGresult *result = link->transport.result;
 
 	if (PQresultStatus(result) == PGRES_FATAL_ERROR)
 	{
@@ -755,22 +608,22 @@ link_take_result(RpLink *link)
 	}
 	if (link->state == RP_LINK_CHECKING)
 	{
-		if (rp_dsn_is_pooled(link->conn, result))
+		if (rp_dsn_is_pooled(link->transport.conn, result))
 			return link_fail(link, NULL, psprintf("the dsn %s", rp_dsn_fault_text(RP_DSN_POOLER)));
-		link->result = NULL;
+		link->transport.result = NULL;
 		PQclear(result);
 		return link_prepare_statement(link);
 	}
 	if (link->state == RP_LINK_PREPARING)
 	{
-		link->result = NULL;
+		link->transport.result = NULL;
 		PQclear(result);
 		return link_send_hello(link);
 	}
 	if (link->streams)
 	{
 		/* all replies have arrived as rows */
-		link->result = NULL;
+		link->transport.result = NULL;
 		PQclear(result);
 		link->state = RP_LINK_READY;
 		return RP_LINK_NOTHING;
@@ -782,14 +635,14 @@ link_take_result(RpLink *link)
 static RpLinkEvent
 link_take_row(RpLink *link)
 {
-	PGresult *result = link->result;
+	PGresult *result = link->transport.result;
 	RpLinkEvent event;
 
 	if (PQntuples(result) != 1 || PQnfields(result) != 1 || PQfformat(result, 0) != 1 ||
 		PQgetisnull(result, 0, 0))
 		return link_fail(link, NULL, "unexpected result of procedure replp2p.exchange");
 
-	link->result = NULL;
+	link->transport.result = NULL;
 	event = link_take_message(link, PQgetvalue(result, 0, 0), PQgetlength(result, 0, 0));
 	PQclear(result);
 	return event;
@@ -801,9 +654,10 @@ link_take_packet(RpLink *link)
 {
 	RpPacket packet;
 
-	if (!rp_packet_take(&link->channel->replies, &packet))
-		return link->channel->is_closed ? link_fail(link, NULL, "the spoke has disconnected")
-										: RP_LINK_NOTHING;
+	if (!rp_packet_take(&link->transport.channel->replies, &packet))
+		return link->transport.channel->is_closed
+				   ? link_fail(link, NULL, "the spoke has disconnected")
+				   : RP_LINK_NOTHING;
 	if (packet.kind == RP_PACKET_FAILED)
 		return link_fail(link, "on the spoke",
 						 pnstrdup((const char *) packet.body.bytes,
@@ -820,7 +674,7 @@ link_take_packet(RpLink *link)
 static RpLinkEvent
 link_replied(RpLink *link)
 {
-	link->unproven = 0;
+	link->transport.unproven = 0;
 	link->queued -= link->queued > 0;
 	if (link->streams || link->queued > 0)
 		link->replied = true;

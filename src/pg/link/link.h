@@ -21,8 +21,8 @@
 #include "lib/stringinfo.h"
 #include "libpq-fe.h"
 
-#include "link/channel.h"
 #include "link/host_names.h"
+#include "link/transport.h"
 #include "node/identity.h"
 #include "node/shmem.h"
 #include "support/backoff.h"
@@ -91,20 +91,15 @@ typedef struct RpLink
 	RpLinkTarget target; /* strings are copies */
 	P2pSession session;
 	RpPacking packing;
-	PGconn *conn;
-	RpChannel *channel; /* in place of conn */
+	RpTransport transport;
 	RpResolve *resolve;
 	PostgresPollingStatusType polling;
-	bool flushing;     /* libpq has output that is not sent yet */
 	bool streams;      /* the current request may have several replies */
 	bool replied;      /* a reply has arrived; libpq may have more */
-	bool has_fd;       /* counted by AcquireExternalFD */
-	PGresult *result;  /* first result of the current query */
 	RpBackoff retry;   /* the link stays IDLE until this backoff is over */
 	int64 deadline_us; /* monotonic: when the current step times out */
 	int64 pause_us;    /* monotonic: a BUSY link reads nothing before this time; 0 = no pause */
 	int64 timeout_us;  /* timeout of a step that makes no progress */
-	uint64 unproven;   /* about how many bytes have arrived since the last valid reply */
 	uint32 queued;     /* open requests of rp_link_queue() */
 	int attempts;
 } RpLink;
