@@ -407,6 +407,8 @@ seed_requests(void)
 	put_message(&w);
 	p2p_put_vote_message(&w, &(P2pVoteMessage) {.record.promised = 1, .asks = true});
 	put_message(&w);
+	p2p_put_vote_message(&w, &(P2pVoteMessage) {.nreports = 1, .reports = {{.promised = 1}}});
+	put_message(&w);
 	fuzz_put_evicted(&w);
 	put_message(&w);
 	p2p_put_bytes(&w, (uint8_t[]) {P2P_MSG_COPY_REPLY, 1, 2}, 3);

@@ -109,9 +109,9 @@ $(BUILD)/hold: hold/hold.c $(MODEL) $(CORE)/p2p_hold.h | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
 TERMS := terms/group.c terms/group.h $(wildcard $(CORE)/*.h) \
-	$(patsubst %,$(CORE)/p2p_%.c,terms canvass election_state succession elector voids awaited vector buf types)
+	$(patsubst %,$(CORE)/p2p_%.c,terms spoke_terms canvass election_state succession elector voids awaited vector buf types)
 
-$(BUILD)/terms: terms/seeds.c terms/succession.c terms/lines.c random.c $(TERMS) | $(FOLDERS)
+$(BUILD)/terms: terms/seeds.c terms/succession.c terms/lines.c terms/spokes.c random.c $(TERMS) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=8 -DP2P_MAX_VOIDS=1 $(filter %.c,$^) -o $@
 
 $(BUILD)/terms_search: terms/search.c $(MODEL) $(TERMS) | $(FOLDERS)
@@ -191,7 +191,7 @@ terms: $(BUILD)/terms $(BUILD)/terms_search
 	@$(BUILD)/terms_search $(DEPTH)
 
 terms-plants: | $(FOLDERS)
-	@terms/plants $(BUILD)/planted terms/seeds.c terms/succession.[ch] terms/lines.[ch] random.c random.h $(TERMS)
+	@terms/plants $(BUILD)/planted terms/seeds.c terms/succession.[ch] terms/lines.[ch] terms/spokes.[ch] random.c random.h $(TERMS)
 
 turn: $(BUILD)/turn
 	@$(BUILD)/turn $(subst .., ,$(SEEDS))

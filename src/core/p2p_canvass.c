@@ -14,6 +14,8 @@
  *	  distant voter	 Batches would wait there for that request, up to a round trip. So a request
  *					 follows each batch, and waits only until that batch is flushed. Another one
  *					 follows when more is chosen. Under load, one request serves several batches.
+ *	  spoke			 It only has to learn what is chosen, and may have a thin line. It gets one
+ *					 request at a time: in a lease, at most 60 for commits, and 4 without any.
  *	  otherwise		 The interval grows with the age of the last news, up to a heartbeat. A node
  *					 that hears a leader sends one request in a lease.
  *
@@ -26,12 +28,15 @@
 
 #include <assert.h>
 
-#include "p2p_elector.h"
+#include "p2p_spoke_terms.h"
 
 #define HEARTBEATS_PER_LEASE 20
 #define SHORTEST_INTERVAL_US 4000
 /* Commits cause at most so many requests to a distant voter in a round trip. */
 #define REQUESTS_PER_TRIP 16
+#define SPOKE_COMMITS_PER_LEASE 60
+/* The reply of a spoke must stay recent, which it is for a third of a lease. */
+#define SPOKE_HEARTBEATS_PER_LEASE 4
 /* The other places are kept for heartbeats. */
 #define MAX_HURRIED (P2P_CANVASS_MAX_OPEN / 2)
 
@@ -86,11 +91,33 @@ distant_due_us(const P2pCanvass *c, const P2pCanvassFacts *facts, const P2pVoteM
 	return c->wait_us > 0 ? c->sent_us + greatest(2 * c->wait_us, gap_us) : INT64_MAX;
 }
 
+/* Return whether the member is a spoke whose vote counts for nothing. */
+static bool
+only_listens(const P2pCanvassFacts *facts, const P2pVoteMessage *request)
+{
+	return facts->spoke != NULL && !p2p_record_has_voter(&request->record, facts->spoke);
+}
+
+static int64_t
+spoke_due_us(const P2pCanvass *c, const P2pCanvassFacts *facts, const P2pVoteMessage *request)
+{
+	if (c->nopen > 0)
+		return INT64_MAX;
+	if (c->sent_us < facts->news_us)
+		return facts->now_us;
+	if (chosen_of(request) > c->told_chosen)
+		return c->sent_us + facts->lease_us / SPOKE_COMMITS_PER_LEASE;
+	return c->sent_us + least(greatest((c->sent_us - facts->news_us) / 2, SHORTEST_INTERVAL_US),
+							  facts->lease_us / SPOKE_HEARTBEATS_PER_LEASE);
+}
+
 int64_t
 p2p_canvass_due_us(const P2pCanvass *c, const P2pCanvassFacts *facts, const P2pVoteMessage *request)
 {
 	int64_t interval_us = facts->lease_us / HEARTBEATS_PER_LEASE;
 
+	if (only_listens(facts, request))
+		return spoke_due_us(c, facts, request);
 	if (c->nopen == P2P_CANVASS_MAX_OPEN)
 		return INT64_MAX;
 	if (!facts->speaks)
@@ -123,7 +150,11 @@ distant_wait_us(const P2pCanvass *c, const P2pCanvassFacts *facts)
 void
 p2p_canvass_send(P2pCanvass *c, const P2pCanvassFacts *facts, P2pVoteMessage *request)
 {
+	bool is_for_listener = only_listens(facts, request);
+
 	assert(c->nopen < P2P_CANVASS_MAX_OPEN);
+	if (is_for_listener)
+		c->voted_term = 0; /* so the request does not wait for a batch */
 	if (request->length != c->told_length)
 		c->grown_us = facts->now_us;
 	c->wait_us = 0;
@@ -141,6 +172,8 @@ p2p_canvass_send(P2pCanvass *c, const P2pCanvassFacts *facts, P2pVoteMessage *re
 	c->told_chosen = chosen_of(request);
 	c->sent_us = facts->now_us;
 	c->open_us[(c->oldest + c->nopen++) % P2P_CANVASS_MAX_OPEN] = facts->now_us;
+	if (is_for_listener && c->known_term == request->record.config.term)
+		p2p_vote_message_shorten(request);
 }
 
 int64_t
@@ -151,6 +184,7 @@ p2p_canvass_hear(P2pCanvass *c, const P2pVoteMessage *reply)
 	c->oldest = (c->oldest + 1) % P2P_CANVASS_MAX_OPEN;
 	c->nopen--;
 	c->voted_term = reply != NULL ? reply->record.config.term : 0;
+	c->known_term = reply != NULL && reply->nreports > 0 ? reply->reports[0].term : c->voted_term;
 	if (reply != NULL)
 		c->length = reply->length;
 	return c->answered_us;

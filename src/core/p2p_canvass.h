@@ -18,9 +18,10 @@ typedef struct P2pCanvassFacts
 	int64_t now_us;
 	int64_t news_us; /* when the term or the election state has last changed */
 	int64_t lease_us;
-	int64_t rtt_us; /* to the member; negative if it is not known */
-	bool speaks;    /* p2p_terms_must_send() */
-	bool is_asked;  /* a client waits until a majority has answered a new request */
+	int64_t rtt_us;         /* to the member; negative if it is not known */
+	bool speaks;            /* p2p_terms_must_send() */
+	const P2pOrigin *spoke; /* the member, if it is a spoke; else NULL */
+	bool is_asked;          /* a client waits until a majority has answered a new request */
 } P2pCanvassFacts;
 
 /* All zeros is the state before the first request. */
@@ -40,13 +41,17 @@ typedef struct P2pCanvass
 	/* The last reply. */
 	int64_t answered_us; /* when its request was sent */
 	uint64_t voted_term; /* 0 = it had no vote, or was no vote message */
+	uint64_t known_term; /* of a spoke's configuration, which its reply may have left out */
 	uint64_t length;
 } P2pCanvass;
 
 /* Return when a request with this content is due. INT64_MAX: not before a reply has arrived. */
 int64_t p2p_canvass_due_us(const P2pCanvass *c, const P2pCanvassFacts *facts,
 						   const P2pVoteMessage *request);
-/* Complete a request that is due. The caller sends it, and not before facts->now_us. */
+/*
+ * Complete a request that is due. The caller sends it, and not before facts->now_us. A request to a
+ * spoke is of no use for other members afterwards.
+ */
 void p2p_canvass_send(P2pCanvass *c, const P2pCanvassFacts *facts, P2pVoteMessage *request);
 /*
  * Note the next reply, and return when its request was sent. The caller must report each reply:

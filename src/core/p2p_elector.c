@@ -48,6 +48,13 @@ p2p_record_is_off(const P2pTermRecord *record)
 }
 
 bool
+p2p_record_has_voter(const P2pTermRecord *record, const P2pOrigin *member)
+{
+	return p2p_voters_have(&record->config.voters, member) ||
+		   (!p2p_record_is_chosen(record) && p2p_voters_have(&record->config.old_voters, member));
+}
+
+bool
 p2p_voters_have(const P2pVoters *voters, const P2pOrigin *member)
 {
 	return p2p_vector_get(voters, member) != 0;
@@ -101,7 +108,7 @@ self_describe(const P2pElector *e)
 	return (P2pTermPeer) {
 		.origin = e->self,
 		.promised = e->record.promised,
-		.supports = e->asks,
+		.promised_to = e->record.promised_to,
 		.term = config->term,
 		.tenure = config->tenure,
 		.length = config->mode == P2P_MODE_ON ? p2p_vector_get(&e->reach, &config->leader) : 0,
@@ -169,7 +176,7 @@ p2p_quorum_reach(const P2pElector *e, P2pMeasure measure)
 }
 
 uint64_t
-p2p_members_reach(const P2pElector *e, P2pMeasure measure)
+p2p_all_reach(const P2pElector *e, const P2pVoters *set, P2pMeasure measure)
 {
-	return reach_of(e, &e->facts.members, e->facts.members.count, measure);
+	return reach_of(e, set, set->count, measure);
 }

@@ -12,6 +12,7 @@ typedef struct P2pTermFacts
 {
 	int64_t now_us;       /* monotonic, and greater than 0 */
 	P2pVoters members;    /* with this node, and with those that join */
+	P2pVoters spokes;     /* among these */
 	P2pVector stored;     /* durably; covers `applied` */
 	P2pVector applied;    /* durably, with all own transactions */
 	P2pVector stable;     /* applied by all members */
@@ -20,6 +21,7 @@ typedef struct P2pTermFacts
 	P2pObstacle obstacle; /* except P2P_OBSTACLE_COMMITS */
 	bool is_evicting;     /* transactions of an evicted member can still arrive */
 	bool hears_leader;    /* it can pull from the leader of its configuration */
+	bool is_hub;          /* of at least one spoke */
 	bool may_be_clone;    /* no member has connected to this server since its start */
 	uint32_t lease_ms;    /* for a tenure of its own */
 	uint32_t priority;    /* with 0, there must be an obstacle */
@@ -34,7 +36,7 @@ typedef struct P2pTermPeer
 {
 	P2pOrigin origin;
 	uint64_t promised;
-	bool supports; /* its promise is for this node */
+	P2pOrigin promised_to;
 	uint64_t term;
 	uint64_t tenure;
 	uint64_t length;
@@ -88,6 +90,10 @@ typedef struct P2pElector
 	int64_t retires_us;       /* when the pause of its handover ends, or 0 */
 	int64_t stays_until_us;   /* until then, it does not hand over for a priority */
 
+	/* See p2p_spoke_terms.c. */
+	int64_t tells_until_us; /* a hub sends requests to its spokes until then */
+	int64_t told_until_us;  /* a spoke assumes until then that the group has a leader */
+
 	uint32_t npeers;
 	P2pTermPeer peers[P2P_MAX_MEMBERS];
 } P2pElector;
@@ -113,6 +119,8 @@ bool p2p_record_is_chosen(const P2pTermRecord *record);
 /* Return whether that is so, and its mode is off. */
 bool p2p_record_is_off(const P2pTermRecord *record);
 
+/* Return whether the vote of a member counts for the configuration of a record. */
+bool p2p_record_has_voter(const P2pTermRecord *record, const P2pOrigin *member);
 /* Return whether a set contains a member. */
 bool p2p_voters_have(const P2pVoters *voters, const P2pOrigin *member);
 /* Return the length of a lease in microseconds. All other times are parts of it. */
@@ -136,7 +144,7 @@ uint64_t p2p_majority_reach(const P2pElector *e, const P2pVoters *voters, P2pMea
  * Return the same for the voters of the configuration. Until it is chosen, the old ones count, too.
  */
 uint64_t p2p_quorum_reach(const P2pElector *e, P2pMeasure measure);
-/* Return the least number of all members. */
-uint64_t p2p_members_reach(const P2pElector *e, P2pMeasure measure);
+/* Return the least number of all in a set, which must not be empty. */
+uint64_t p2p_all_reach(const P2pElector *e, const P2pVoters *set, P2pMeasure measure);
 
 #endif /* P2P_ELECTOR_H */

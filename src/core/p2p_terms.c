@@ -36,12 +36,15 @@
  * also counts itself. So a server stands only after a member has connected to it. Until then it
  * does not announce the end of a tenure either, because the original may still lead.
  *
+ * Spokes. They are members, but no voters. p2p_spoke_terms.c says how hubs speak for them.
+ *
  * Called by src/pg/leader, and by contrib/sim/terms, which also breaks each rule.
  */
 #include "p2p_terms.h"
 
 #include <assert.h>
 
+#include "p2p_spoke_terms.h"
 #include "p2p_succession.h"
 
 /* A leader gives up this part of each lease, since clocks differ in their speed. */
@@ -96,7 +99,8 @@ supports(const P2pElector *e, const P2pTermPeer *peer)
 {
 	P2pTermPeer me = own(e);
 
-	return peer->supports && peer->promised == me.promised && !has_more(peer, &me);
+	return p2p_origin_equal(&peer->promised_to, &e->self) && peer->promised == me.promised &&
+		   !has_more(peer, &me);
 }
 
 /* Return 0 if a member has not voted for the configuration, and else 1 + its length. */
@@ -176,6 +180,8 @@ voters_choose(const P2pElector *e, P2pVoters *voters)
 		const P2pOrigin *member = &e->facts.members.entries[i].origin;
 		P2pTermPeer peer = p2p_elector_peer(e, member);
 
+		if (p2p_member_is_spoke(e, member))
+			continue;
 		if (p2p_voters_have(present, member) ||
 			(is_at_hand(e, &peer) && peer.obstacle != P2P_OBSTACLE_STATUS))
 			(void) p2p_vector_set(voters, member, 1);
@@ -190,7 +196,7 @@ mode_choose(const P2pElector *e)
 	if (e->order == P2P_ORDER_OFF && is_at_rest(e))
 		return P2P_MODE_OFF;
 	if (e->record.config.mode == P2P_MODE_OPENING && !e->facts.is_evicting &&
-		p2p_members_reach(e, is_drained))
+		p2p_all_reach(e, &e->facts.members, is_drained))
 		return P2P_MODE_ON;
 	return e->record.config.mode;
 }
@@ -316,6 +322,17 @@ all_members_decide(const P2pElector *e)
 	return p2p_record_is_off(&e->record) || (e->order == P2P_ORDER_FORCE && !e->leads);
 }
 
+static void
+non_spokes_find(const P2pElector *e, P2pVoters *set)
+{
+	p2p_vector_clear(set);
+	for (uint32_t i = 0; i < e->facts.members.count; i++)
+	{
+		if (!p2p_member_is_spoke(e, &e->facts.members.entries[i].origin))
+			set->entries[set->count++] = e->facts.members.entries[i];
+	}
+}
+
 static uint64_t
 is_self(const P2pElector *e, const P2pTermPeer *peer)
 {
@@ -325,8 +342,20 @@ is_self(const P2pElector *e, const P2pTermPeer *peer)
 static bool
 has_electorate(const P2pElector *e, P2pMeasure measure)
 {
-	return (all_members_decide(e) ? p2p_members_reach(e, measure) : p2p_quorum_reach(e, measure)) !=
-		   0;
+	return (all_members_decide(e) ? p2p_all_reach(e, &e->facts.members, measure)
+								  : p2p_quorum_reach(e, measure)) != 0;
+}
+
+/* Return whether this node could win. Hubs report on their spokes only when it has stood. */
+static bool
+has_prospects(const P2pElector *e)
+{
+	P2pVoters others;
+
+	if (!all_members_decide(e))
+		return p2p_quorum_reach(e, would_support) != 0;
+	non_spokes_find(e, &others);
+	return p2p_all_reach(e, &others, would_support) != 0;
 }
 
 /*
@@ -339,6 +368,7 @@ is_eligible(const P2pElector *e)
 	P2pObstacle obstacle = own(e).obstacle;
 
 	if (obstacle == P2P_OBSTACLE_COMMITS || obstacle == P2P_OBSTACLE_RELAY ||
+		obstacle == P2P_OBSTACLE_SPOKE ||
 		(e->record.chosen_term > e->record.config.term && !all_members_decide(e)))
 		return false;
 	if (e->facts.may_be_clone && !e->leads && !has_electorate(e, is_self))
@@ -358,7 +388,7 @@ configuration_choose(const P2pElector *e, P2pConfiguration *next)
 	if (all_members_decide(e))
 	{
 		next->mode = next->mode == P2P_MODE_OFF ? P2P_MODE_OPENING : next->mode;
-		next->voters = e->facts.members;
+		non_spokes_find(e, &next->voters);
 		p2p_vector_clear(&next->old_voters);
 	}
 	else if (p2p_record_is_chosen(&e->record))
@@ -452,7 +482,7 @@ candidacy_consider(P2pElector *e)
 {
 	int64_t now_us = e->facts.now_us;
 
-	if (own(e).is_bound || !is_eligible(e) || !has_electorate(e, would_support))
+	if (own(e).is_bound || !is_eligible(e) || !has_prospects(e))
 		e->eligible_us = e->eligible_us > now_us ? e->eligible_us : now_us;
 	else if (now_us >= e->eligible_us + slices_to_wait(e) * p2p_elector_lease_us(e) / SLICE_PARTS)
 		p2p_terms_stand(e);
@@ -490,6 +520,8 @@ time_pass(P2pElector *e)
 
 	(void) p2p_vector_merge(&e->reach, &e->facts.applied);
 	p2p_readiness_follow(e);
+	if (e->facts.is_hub && e->state != P2P_ELECTION_FREE)
+		e->tells_until_us = after_part(e, 1);
 	if (e->facts.now_us >= e->order_until_us)
 		e->order = P2P_ORDER_NONE;
 	if ((e->leads || e->asks) && (e->facts.now_us >= end_us || !is_eligible(e)))
@@ -528,7 +560,8 @@ bool
 p2p_terms_must_send(const P2pElector *e)
 {
 	return e->leads || e->facts.now_us < e->speaks_until_us ||
-		   (!own(e).is_bound && (e->state != P2P_ELECTION_FREE || is_eligible(e)));
+		   (!p2p_member_is_spoke(e, &e->self) && !own(e).is_bound &&
+			(e->state != P2P_ELECTION_FREE || is_eligible(e)));
 }
 
 void
@@ -622,6 +655,8 @@ message_learn(P2pElector *e, const P2pVoteMessage *vote_message)
 		record->chosen_tenure > record->config.tenure)
 		e->bound_until_us = 0;
 	configuration_adopt(e, &vote_message->record.config);
+	if (vote_message->is_bound && p2p_member_is_spoke(e, &e->self))
+		e->told_until_us = after_part(e, 1);
 }
 
 /*
@@ -661,6 +696,10 @@ p2p_terms_serve(P2pElector *e, const P2pOrigin *from, const P2pVoteMessage *requ
 	else if (request->asks && e->asks && term == e->record.promised &&
 			 p2p_origin_compare(&e->self, from) > 0)
 		p2p_terms_stand(e); /* breaks the tie */
+	else if (p2p_member_is_spoke(e, &e->self) && term > e->record.promised && !own(e).is_bound)
+		promise(e, term, &request->record.promised_to); /* that node may have no link to this one */
+	if (request->asks && e->facts.is_hub)
+		e->tells_until_us = after_part(e, 1);
 	if (request->order != P2P_ORDER_NONE)
 		p2p_terms_order(e, request->order, &request->ordered);
 	p2p_terms_step(e);
@@ -678,7 +717,7 @@ p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pVoteMessage *reply
 	message_learn(e, reply);
 	peer->asked_us = sent_us;
 	peer->promised = reply->record.promised;
-	peer->supports = p2p_origin_equal(&reply->record.promised_to, &e->self);
+	peer->promised_to = reply->record.promised_to;
 	peer->term = reply->record.config.term;
 	peer->tenure = reply->record.config.tenure;
 	peer->length = reply->length;
@@ -692,5 +731,11 @@ p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pVoteMessage *reply
 	peer->fresh_until_us = after_part(e, 3);
 	if (e->leads && reply->granted == e->record.config.tenure && until_us > peer->lease_until_us)
 		peer->lease_until_us = until_us;
+	for (const P2pSpokeReport *report = reply->reports; report < reply->reports + reply->nreports;
+		 report++)
+	{
+		if (p2p_origin_equal(&report->origin, from) || p2p_member_is_spoke(e, &report->origin))
+			p2p_report_take(peer_enter(e, &report->origin), report);
+	}
 	p2p_terms_step(e);
 }

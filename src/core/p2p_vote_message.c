@@ -71,6 +71,47 @@ p2p_get_term_record(P2pReader *r, P2pTermRecord *record)
 		p2p_reader_fail(r);
 }
 
+static void
+put_reports(P2pWriter *w, const P2pVoteMessage *vote_message)
+{
+	p2p_put_u32(w, vote_message->nreports);
+	for (uint32_t i = 0; i < vote_message->nreports; i++)
+	{
+		const P2pSpokeReport *report = &vote_message->reports[i];
+
+		p2p_put_origin(w, &report->origin);
+		p2p_put_u64(w, report->promised);
+		p2p_put_origin(w, &report->promised_to);
+		p2p_put_u64(w, report->term);
+		p2p_put_u64(w, report->tenure);
+		p2p_put_u64(w, report->length);
+		p2p_put_u64(w, report->closed_seq);
+		p2p_put_u8(w, (uint8_t) report->state);
+	}
+}
+
+static void
+get_reports(P2pReader *r, P2pVoteMessage *vote_message)
+{
+	uint32_t n = p2p_get_u32(r);
+
+	if (n == 0 || n > P2P_MAX_MEMBERS)
+		p2p_reader_fail(r);
+	while (!r->bad && vote_message->nreports < n)
+	{
+		P2pSpokeReport *report = &vote_message->reports[vote_message->nreports++];
+
+		p2p_get_origin(r, &report->origin);
+		report->promised = p2p_get_u64(r);
+		p2p_get_origin(r, &report->promised_to);
+		report->term = p2p_get_u64(r);
+		report->tenure = p2p_get_u64(r);
+		report->length = p2p_get_u64(r);
+		report->closed_seq = p2p_get_u64(r);
+		report->state = (P2pElectionState) get_enum(r, P2P_ELECTION_VOID);
+	}
+}
+
 void
 p2p_put_vote_message(P2pWriter *w, const P2pVoteMessage *vote_message)
 {
@@ -93,6 +134,8 @@ p2p_put_vote_message(P2pWriter *w, const P2pVoteMessage *vote_message)
 	p2p_put_u8(w, (uint8_t) vote_message->order);
 	p2p_put_origin(w, &vote_message->ordered);
 	p2p_put_u64(w, vote_message->granted);
+	if (vote_message->nreports > 0)
+		put_reports(w, vote_message);
 }
 
 P2pStatus
@@ -105,7 +148,7 @@ p2p_get_vote_message(P2pReader *r, P2pVoteMessage *vote_message)
 	vote_message->ended = p2p_get_u64(r);
 	p2p_get_origin(r, &vote_message->successor);
 	vote_message->state = (P2pElectionState) get_enum(r, P2P_ELECTION_VOID);
-	vote_message->obstacle = (P2pObstacle) get_enum(r, P2P_OBSTACLE_PRIORITY);
+	vote_message->obstacle = (P2pObstacle) get_enum(r, P2P_OBSTACLE_SPOKE);
 	vote_message->priority = p2p_get_u32(r);
 	vote_message->readiness = (P2pReadiness) get_enum(r, P2P_READINESS_PROVEN);
 	vote_message->asks = p2p_get_bool(r);
@@ -116,5 +159,8 @@ p2p_get_vote_message(P2pReader *r, P2pVoteMessage *vote_message)
 	vote_message->order = (P2pOrder) get_enum(r, P2P_ORDER_FORCE);
 	p2p_get_origin(r, &vote_message->ordered);
 	vote_message->granted = p2p_get_u64(r);
+	vote_message->nreports = 0;
+	if (p2p_reader_left(r) > 0)
+		get_reports(r, vote_message);
 	return r->bad || p2p_reader_left(r) > 0 ? P2P_CORRUPT : P2P_OK;
 }

@@ -77,8 +77,9 @@ typedef enum P2pObstacle
 	P2P_OBSTACLE_PROCESSES = 8, /* its server has no room for the workers of an election */
 	P2P_OBSTACLE_COMMITS = 9,   /* it has commits that its configuration lacks */
 	P2P_OBSTACLE_SHUTDOWN = 10,
-	P2P_OBSTACLE_SILENT = 11,  /* its server does not answer new connections */
-	P2P_OBSTACLE_PRIORITY = 12 /* its priority is 0 */
+	P2P_OBSTACLE_SILENT = 11,   /* its server does not answer new connections */
+	P2P_OBSTACLE_PRIORITY = 12, /* its priority is 0 */
+	P2P_OBSTACLE_SPOKE = 13
 } P2pObstacle;
 
 /* What the priority of a node counts for. See p2p_succession.c. ONLY APPEND. */
@@ -97,6 +98,19 @@ typedef enum P2pOrder
 	P2P_ORDER_OFF = 2,
 	P2P_ORDER_FORCE = 3 /* the present members replace the voters, without a majority of these */
 } P2pOrder;
+
+/* What a spoke has said of itself in a vote message. See p2p_spoke_terms.c. */
+typedef struct P2pSpokeReport
+{
+	P2pOrigin origin;
+	uint64_t promised;
+	P2pOrigin promised_to;
+	uint64_t term; /* of its configuration */
+	uint64_t tenure;
+	uint64_t length;
+	uint64_t closed_seq;
+	P2pElectionState state;
+} P2pSpokeReport;
 
 /* The message VOTE. Request and reply both have the whole state of their sender. */
 typedef struct P2pVoteMessage
@@ -122,12 +136,14 @@ typedef struct P2pVoteMessage
 	P2pOrigin ordered; /* the node of P2P_ORDER_LEADER */
 
 	/* In a reply. */
-	uint64_t granted; /* the request has renewed the lease of this tenure; 0 = none */
+	uint64_t granted;  /* the request has renewed the lease of this tenure; 0 = none */
+	uint32_t nreports; /* encoded only if it is not 0, which needs P2P_PROTOCOL_SPOKES */
+	P2pSpokeReport reports[P2P_MAX_MEMBERS];
 } P2pVoteMessage;
 
 /* The greatest sizes of the encoded forms, in bytes. */
 #define P2P_TERM_RECORD_MAX_SIZE (104 + 5 * P2P_VECTOR_MAX_SIZE + 2 * P2P_VOIDS_MAX_SIZE)
-#define P2P_VOTE_MESSAGE_MAX_SIZE (P2P_TERM_RECORD_MAX_SIZE + 117)
+#define P2P_VOTE_MESSAGE_MAX_SIZE (P2P_TERM_RECORD_MAX_SIZE + 121 + 81 * P2P_MAX_MEMBERS)
 
 /* Encode a record for the disk. */
 void p2p_put_term_record(P2pWriter *w, const P2pTermRecord *record);

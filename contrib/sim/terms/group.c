@@ -117,16 +117,42 @@ tail_report(Group *g, Node *node)
 	}
 }
 
+bool
+are_linked(const Group *g, int a, int b)
+{
+	uint32_t of_a = g->nodes[a].hubs;
+	uint32_t of_b = g->nodes[b].hubs;
+
+	if (of_a != 0 && of_b != 0)
+		return a == b;
+	return (of_a | of_b) == 0 || (of_a >> b & 1) != 0 || (of_b >> a & 1) != 0;
+}
+
+void
+spokes_learn(Group *g, int i)
+{
+	g->nodes[i].spokes = 0;
+	for (int o = 0; o < g->n; o++)
+		g->nodes[i].spokes |= (uint32_t) (g->nodes[o].hubs != 0) << o;
+}
+
 P2pElector *
 node_enter(Group *g, int i)
 {
 	Node *node = &g->nodes[i];
 	P2pTermFacts *facts = &node->e.facts;
 	Seqs members;
+	Seqs spokes;
 
+	facts->is_hub = false;
 	for (int o = 0; o < NODES; o++)
+	{
 		members[o] = node->members >> o & 1;
+		spokes[o] = (node->members & node->spokes) >> o & 1;
+		facts->is_hub |= spokes[o] != 0 && o != i && are_linked(g, i, o);
+	}
 	vector_make(&facts->members, members);
+	vector_make(&facts->spokes, spokes);
 	vector_make(&facts->stored, node->stored);
 	vector_make(&facts->applied, node->applied);
 	stable_make(g, &facts->stable);
@@ -142,6 +168,8 @@ node_enter(Group *g, int i)
 		facts->obstacle = P2P_OBSTACLE_RELAY;
 	if (node->sponsor != 0)
 		facts->obstacle = P2P_OBSTACLE_STATUS;
+	if (node->hubs != 0)
+		facts->obstacle = P2P_OBSTACLE_SPOKE;
 	facts->hears_leader = true;
 	facts->lease_ms = LEASE_MS;
 	tail_report(g, node);
@@ -217,7 +245,8 @@ node_work(Group *g, int i)
 bool
 node_pull(Group *g, int i, int from, int origin)
 {
-	if (g->nodes[from].is_gone || g->nodes[from].stored[origin] <= g->nodes[i].stored[origin])
+	if (g->nodes[from].is_gone || !are_linked(g, i, from) ||
+		g->nodes[from].stored[origin] <= g->nodes[i].stored[origin])
 		return false;
 	g->nodes[i].stored[origin]++;
 	return true;
@@ -277,11 +306,12 @@ node_join(Group *g, int sponsor)
 	Node *from = &g->nodes[sponsor];
 	Node *node = &g->nodes[g->n];
 
-	if (g->n == NODES || from->is_gone || from->is_relay || from->sponsor != 0 ||
+	if (g->n == NODES || from->is_gone || from->is_relay || from->hubs != 0 || from->sponsor != 0 ||
 		p2p_elector_fate(node_enter(g, sponsor)) != P2P_FATE_CHOSEN)
 		return;
 	commit(g, sponsor, 0)->admits = (uint8_t) g->n;
 	node->members = from->members |= 1u << g->n;
+	node->spokes = from->spokes;
 	node->sponsor = 1 + sponsor;
 	memcpy(node->stored, from->applied, sizeof(Seqs));
 	memcpy(node->applied, from->applied, sizeof(Seqs));
@@ -311,14 +341,29 @@ node_rewind(Group *g, int i, int donor)
 	node_leave(g, i);
 }
 
+/* Return whether a node sends a request to another one now. */
+static bool
+is_due(const Group *g, int from, int to)
+{
+	const Node *node = &g->nodes[from];
+
+	if (p2p_terms_must_send(&node->e) || node->sponsor == 1 + to)
+		return true;
+	if (node->hubs != 0)
+		return node->e.state != P2P_ELECTION_FREE && p2p_spoke_must_ask(&node->e);
+	if (node->spokes >> to & 1)
+		return p2p_hub_must_tell(&node->e);
+	return g->now_us % 16 == 0; /* a follower keeps its links alive */
+}
+
 bool
 message_make(Group *g, int from, int to, Message *m)
 {
 	const Node *node = &g->nodes[from];
+	P2pOrigin receiver = origin_of(to);
 
-	/* a follower keeps its links alive */
-	if (from == to || (node->members >> to & 1) == 0 ||
-		(!p2p_terms_must_send(&node->e) && node->sponsor != 1 + to && g->now_us % 16 != 0))
+	if (from == to || (node->members >> to & 1) == 0 || !are_linked(g, from, to) ||
+		!is_due(g, from, to))
 		return false;
 	p2p_terms_step(node_enter(g, from));
 	node_leave(g, from);
@@ -327,6 +372,11 @@ message_make(Group *g, int from, int to, Message *m)
 	m->is_reply = false;
 	m->sent_us = node->e.facts.now_us;
 	p2p_terms_tell(&node->e, &m->vote_message);
+	/* as p2p_canvass.c does */
+	if (p2p_member_is_spoke(&node->e, &receiver) &&
+		!p2p_record_has_voter(&node->e.record, &receiver) &&
+		p2p_elector_peer(&node->e, &receiver).term == node->e.record.config.term)
+		p2p_vote_message_shorten(&m->vote_message);
 	return true;
 }
 
@@ -336,6 +386,7 @@ message_deliver(Group *g, Message *m)
 	int i = m->to;
 	Node *node = &g->nodes[i];
 	P2pOrigin from = origin_of(m->from);
+	P2pReplyForm form;
 	uint64_t granted;
 
 	if (node->is_gone || (node->members >> m->from & 1) == 0)
@@ -351,7 +402,9 @@ message_deliver(Group *g, Message *m)
 	}
 	granted = p2p_terms_serve(node_enter(g, i), &from, &m->vote_message);
 	node_leave(g, i);
+	form = p2p_reply_form(&node->e, &m->vote_message);
 	p2p_terms_tell(&node->e, &m->vote_message);
+	p2p_reply_shape(&node->e, form, &m->vote_message);
 	m->vote_message.granted = granted;
 	m->to = m->from;
 	m->from = i;

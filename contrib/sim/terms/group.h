@@ -5,6 +5,7 @@
 #ifndef TERMS_GROUP_H
 #define TERMS_GROUP_H
 
+#include "p2p_spoke_terms.h"
 #include "p2p_terms.h"
 
 #define NODES P2P_MAX_MEMBERS /* with the former members */
@@ -30,6 +31,8 @@ typedef struct Node
 	P2pTermRecord disk;
 	bool is_gone;
 	bool is_relay;
+	uint32_t hubs;   /* of a spoke, one bit each; else 0 */
+	uint32_t spokes; /* as far as it knows */
 	uint32_t priority;
 	P2pObstacle trouble;
 
@@ -68,6 +71,11 @@ typedef struct Message
 P2pOrigin origin_of(int i);
 /* Create a group of n nodes without a leader. */
 void group_init(Group *g, int n);
+
+/* Return whether two nodes have links. */
+bool are_linked(const Group *g, int a, int b);
+/* Let a node learn which nodes are spokes now. */
+void spokes_learn(Group *g, int i);
 
 /* Update the facts of a node, and return its state. Call node_leave() after changing that. */
 P2pElector *node_enter(Group *g, int i);

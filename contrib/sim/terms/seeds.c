@@ -4,7 +4,9 @@
  *
  * Nodes crash, hang, join and are evicted. Links are cut in one direction, and messages are late,
  * lost and doubled. In some seeds, clocks jump. An operator moves the leader, and switches the
- * mode. At the end a minority dies. The others must then accept writes, and have all that was seen.
+ * mode. In some seeds, any node becomes a spoke or stops being one at any time, and the others
+ * learn that late. At the end a minority dies. The others must then accept writes, and have all
+ * that was seen.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +14,7 @@
 #include "group.h"
 #include "lines.h"
 #include "random.h"
+#include "spokes.h"
 #include "succession.h"
 
 #define PHASES 14
@@ -19,13 +22,15 @@
 #define ROUND_US 150000
 #define HEALING_ROUNDS 200
 #define SUCCESSION_SEEDS 32 /* one in so many also runs a history of succession.c */
-#define LINES_SEEDS 64      /* or one of lines.c */
+#define LINES_SEEDS 64      /* or one of lines.c, or of spokes.c */
+#define SPOKES_SEEDS 4      /* one in so many has spokes */
 
 static Group group;
 static Group *const g = &group;
 static Random dice;
 static uint32_t cut[NODES];      /* the nodes that get no request of a node */
 static uint32_t withheld[NODES]; /* the origins of which a node gets no batches */
+static bool has_spokes;
 static Message held[HELD];
 static bool is_held[HELD];
 
@@ -108,7 +113,7 @@ node_kill(int victim)
 		if (!has_majority(&config->voters, gone) || !has_majority(&config->old_voters, gone) ||
 			node->sponsor != 0)
 			return;
-		has_tables |= i != victim && !node->is_relay && !node->e.record.has_led;
+		has_tables |= i != victim && !node->is_relay && node->hubs == 0 && !node->e.record.has_led;
 	}
 	g->nodes[victim].is_gone |= has_tables;
 }
@@ -135,6 +140,8 @@ node_act(int i)
 		node_crash(g, i);
 	if (one_in(8))
 		g->nodes[i].members &= ~nodes_gone();
+	if (has_spokes && one_in(8))
+		spokes_learn(g, i);
 	node_rewind(g, i, any(g->n));
 	if (!g->trusts_clocks && one_in(10))
 		g->nodes[i].clock_us += any(2 * LEASE_MS * 1000);
@@ -148,6 +155,19 @@ clients_act(int i)
 	if (one_in(40))
 		client_write_anywhere(g, i);
 	client_read(g, i);
+}
+
+/* Let a node become a spoke of some others, or an ordinary member. A join needs its link. */
+static void
+hubs_choose(int i)
+{
+	for (int other = 0; other < g->n; other++)
+	{
+		if (g->nodes[other].sponsor != 0)
+			return;
+	}
+	g->nodes[i].hubs = one_in(3) ? 0 : (uint32_t) any(1 << g->n) & ~(1u << i);
+	spokes_learn(g, i);
 }
 
 static void
@@ -164,6 +184,8 @@ faults_choose(void)
 	g->nodes[any(g->n)].priority = one_in(2) ? 2 : 1;
 	if (one_in(12))
 		node_join(g, any(g->n));
+	if (has_spokes && one_in(4))
+		hubs_choose(any(g->n));
 }
 
 static void
@@ -240,6 +262,39 @@ dependency_lose(int leader, int writer)
 	node_kill(writer);
 }
 
+/* Return whether any node counts the vote of a member. */
+static bool
+is_voter(int member)
+{
+	P2pOrigin origin = origin_of(member);
+
+	for (int i = 0; i < g->n; i++)
+	{
+		if (p2p_record_has_voter(&g->nodes[i].e.record, &origin))
+			return true;
+	}
+	return false;
+}
+
+/* Let the voters be no spokes, and give each spoke a living hub. */
+static void
+spokes_repair(void)
+{
+	int hub = -1;
+
+	for (int i = 0; i < g->n; i++)
+	{
+		if (is_voter(i) || (hub < 0 && i == g->n - 1))
+			g->nodes[i].hubs = 0;
+		if (g->nodes[i].hubs == 0 && !g->nodes[i].is_gone)
+			hub = i;
+	}
+	for (int i = 0; i < g->n; i++)
+		g->nodes[i].hubs = g->nodes[i].hubs != 0 ? 1u << hub : 0;
+	for (int i = 0; i < g->n; i++)
+		spokes_learn(g, i);
+}
+
 static void
 heal(void)
 {
@@ -254,6 +309,8 @@ heal(void)
 	node_kill(any(g->n));
 	for (int round = 0; round < HEALING_ROUNDS && healed < 2; round++)
 	{
+		if (has_spokes)
+			spokes_repair();
 		for (int i = 0; i < g->n; i++)
 			g->nodes[i].members = ((1u << g->n) - 1) & ~nodes_gone();
 		g->now_us += any(2 * ROUND_US);
@@ -273,6 +330,11 @@ seed_run(uint64_t seed)
 	g->nodes[1].is_relay = one_in(4);
 	for (int place = 0; place < HELD; place++)
 		is_held[place] = false;
+	has_spokes = seed % SPOKES_SEEDS == 2;
+	for (int i = 3; i < g->n && has_spokes; i++)
+		hubs_choose(i);
+	for (int i = 0; i < g->n; i++)
+		spokes_learn(g, i);
 	order_give(P2P_ORDER_LEADER, 0);
 	for (int rounds = any(8); rounds > 0; rounds--)
 		group_round(g);
@@ -284,6 +346,8 @@ seed_run(uint64_t seed)
 		succession_run(g, seed);
 	if (g->wrong == NULL && seed % LINES_SEEDS == 1)
 		lines_run(g, seed);
+	if (g->wrong == NULL && seed % LINES_SEEDS == 2)
+		spokes_run(g, seed);
 }
 
 static void
