@@ -77,7 +77,9 @@ trouble_find(const RpHealthRun *run, const RpPlacedTable *table, char **detail)
 
 		if (place->replica_state != P2P_PLACE_HOLDS)
 			continue;
+		/* a spoke does not use the holders */
 		if (strcmp(place->node, node->members[RP_SELF].name) == 0 ||
+			(node->members[RP_SELF].is_spoke && rp_places_is_member(run->view, place->node)) ||
 			rp_holder_is_reachable(node, rp_member_by_name(node, place->node)))
 			is_any_reachable = true;
 		else if (rp_places_is_member(run->view, place->node))

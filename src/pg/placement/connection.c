@@ -93,8 +93,18 @@ bool
 rp_holder_is_reachable(RpNode *node, int slot)
 {
 	/* a link of the gossip worker ends the pause after a failed attempt to connect */
-	return !rp_holder_is_lost(node, slot) &&
+	return !rp_holder_is_lost(node, slot) && node->members[slot].linkage != RP_LINKAGE_NONE &&
 		   (connections[slot].retry_us <= rp_monotonic_us() || is_linked(node, slot));
+}
+
+bool
+rp_holder_may_serve(RpNode *node, int slot, const RpPlacement *placement, bool listed)
+{
+	const RpMember *member = &node->members[slot];
+
+	return (rp_replica_state(placement, member->name) == P2P_PLACE_HOLDS) == listed &&
+		   member->role != RP_ROLE_RELAY && (listed || !member->is_spoke) &&
+		   rp_holder_is_reachable(node, slot);
 }
 
 void

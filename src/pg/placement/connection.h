@@ -13,6 +13,7 @@
 #include "p2p_fetch.h"
 
 #include "node/shmem.h"
+#include "tables/placement_label.h"
 
 /* A reference to a snapshot or a cursor that a holder keeps open for this session. */
 typedef struct RpHandle
@@ -32,6 +33,11 @@ bool rp_holder_is_lost(RpNode *node, int slot);
  * the member.
  */
 bool rp_holder_is_reachable(RpNode *node, int slot);
+/*
+ * Return whether a member is reachable, and is a holder on the list. Without `listed`, return
+ * whether it is reachable, and may have the rows although it is no such holder.
+ */
+bool rp_holder_may_serve(RpNode *node, int slot, const RpPlacement *placement, bool listed);
 /*
  * Return the level of service that the member in `slot` offers to nodes that fetch rows from it, as
  * far as this node has heard.

@@ -31,6 +31,7 @@
 #include "placement/worker.h"
 #include "query/catalog.h"
 #include "schema/turn/lock.h"
+#include "spokes/rules.h"
 #include "support/row_builder.h"
 #include "tables/tables.h"
 #include "values/codec.h"
@@ -218,15 +219,16 @@ placement_set(const RpNodeView *view, Oid relation, uint32 replicas, List *allow
 	 */
 	for (int slot = 0; slot < view->nmembers; slot++)
 		usable += rp_view_member_state(view, slot) <= RP_STATE_SYNCING &&
-				  view->members[slot].m.role == RP_ROLE_PEER &&
+				  view->members[slot].m.role == RP_ROLE_PEER && !view->members[slot].m.is_spoke &&
 				  rp_placement_allows(&placement, view->members[slot].given_name) &&
 				  rp_replica_state(&placement, view->members[slot].given_name) == P2P_PLACE_NONE;
 	if (replicas > usable)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("the group has only %u nodes that can have replicas, and %u are wanted",
 					   usable, replicas),
-				errhint("Such a node is active, not drained, and has the role \"peer\": see "
-						"replp2p.stat_members."));
+				errhint(
+					"Such a node is active, not drained, no spoke, and has the role \"peer\": see "
+					"replp2p.stat_members."));
 	placement.wanted = replicas;
 	if (!is_placed) /* otherwise, the first node on the list plans */
 		(void) rp_places_plan(view, &placement, true);
@@ -249,9 +251,11 @@ nodes_read(RpNode *node, ArrayType *array)
 				errhint("With nodes => NULL, the group chooses among all nodes."));
 	for (int i = 0; i < n; i++)
 	{
-		const RpMember *member =
-			&node->members[rp_member_of_name(node, NameStr(*DatumGetName(names[i])))];
+		int slot = rp_member_of_name(node, NameStr(*DatumGetName(names[i])));
+		const RpMember *member = &node->members[slot];
 
+		rp_spoke_refuse(node, slot, "have a replica of a placed table",
+						"Name nodes that are no spokes, or leave the table on all nodes.");
 		if (member->status != RP_MEMBER_ADMITTED || member->role != RP_ROLE_PEER)
 			ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 					errmsg("node \"%s\" cannot have replicas of tables", member->name),
@@ -280,6 +284,8 @@ rp_set_placement(PG_FUNCTION_ARGS)
 	relation = PG_GETARG_OID(0);
 	rp_writable_required("replp2p.set_placement()");
 	node = rp_active_node_required("replp2p.set_placement()");
+	rp_spoke_refuse(node, RP_SELF, "place tables",
+					"Call replp2p.set_placement() on a node that is no spoke.");
 	if (!PG_ARGISNULL(1) && replicas < 1)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("a table needs at least one replica"),

@@ -6,9 +6,9 @@
  * something to do (worker.c). Only one node plans: the first on the list that has a replica and is
  * running. The rules are in core/p2p_place.c.
  *
- * A node can have a replica if it is an active member with the role peer that is not drained. A
- * member that is temporarily not active keeps its replicas for replp2p.replace_after. After a start
- * of this server, that applies to every member until it is heard from.
+ * A node can have a replica if it is an active member with the role peer, is no spoke, and is not
+ * drained. A member that is temporarily not active keeps its replicas for replp2p.replace_after.
+ * After a start of this server, that applies to every member until it is heard from.
  *
  * A node also keeps a replica of each table that it publishes or subscribes to, although it is not
  * on the list then. The server's logical replication knows only the rows that are here. And it
@@ -39,7 +39,7 @@ can_have(const RpNodeView *view, int slot, const RpPlacement *placement)
 	const RpMember *m = &view->members[slot].m;
 	RpMemberState state;
 
-	if (m->status != RP_MEMBER_ADMITTED || m->role != RP_ROLE_PEER ||
+	if (m->status != RP_MEMBER_ADMITTED || m->role != RP_ROLE_PEER || m->is_spoke ||
 		!rp_placement_allows(placement, view->members[slot].given_name))
 		return false;
 	state = rp_view_member_state(view, slot);
@@ -272,6 +272,7 @@ step_find(const RpNodeView *view, RpPlacedTable *table)
 						 rp_places_are_all(view, &table->placement);
 	table->has_garbage &= !is_here;
 	table->lacks_statistics &= !is_here && table->step == P2P_PLACE_REST &&
+							   !view->members[RP_SELF].m.is_spoke &&
 							   first_running(view, &table->placement) > RP_SELF;
 	table->is_only = table->has_garbage &&
 					 rp_replica_state(&table->placement, self) == P2P_PLACE_HOLDS &&

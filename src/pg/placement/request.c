@@ -30,12 +30,14 @@
 #include "node/identity.h"
 #include "node/progress/contacts.h"
 #include "node/progress/status_wait.h"
+#include "node/workers/worker.h"
 #include "placement/definition.h"
 #include "placement/request.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
 #include "server/compat_executor.h"
 #include "server/compat_version.h"
+#include "spokes/rules.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
 
@@ -209,6 +211,16 @@ rp_definition_refuse(const RpShell *shell)
 	rp_shell_refuse(shell, "use in one transaction both the definition and the rows of");
 }
 
+/* ERROR if this node is a spoke. It may have no link to a holder, and a replica can move. */
+static void
+spoke_refuse(RpNode *node, const RpShell *shell)
+{
+	if (node != NULL && node->members[RP_SELF].is_spoke)
+		rp_spoke_refuse(node, RP_SELF, psprintf("use the placed table \"%s\"", shell->name),
+						"Use a node that is no spoke. Or give the table to all nodes: call "
+						"replp2p.set_placement() there with replicas => NULL.");
+}
+
 RpNode *
 rp_shell_node(const RpShell *shell)
 {
@@ -222,6 +234,9 @@ rp_shell_node(const RpShell *shell)
 		rp_shell_refuse(shell, "use a parallel worker of a writing transaction for");
 	if (rp_node_is_starting(node))
 		node = rp_node_start_await(rp_monotonic_us() + START_WAIT_US);
+	/* a worker asks for confirmations, or refreshes a materialized view if a hub has the rows */
+	if (!rp_in_worker)
+		spoke_refuse(node, shell);
 	if (node != NULL && (node->status == RP_NODE_ACTIVE || node->status == RP_NODE_CATCHUP ||
 						 node->status == RP_NODE_LEAVING))
 		return node;
@@ -382,9 +397,7 @@ candidates(RpNode *node, const RpShell *shell, bool listed)
 	{
 		int at = 0;
 
-		if ((rp_replica_state(&shell->placement, node->members[slot].name) == P2P_PLACE_HOLDS) !=
-				listed ||
-			node->members[slot].role == RP_ROLE_RELAY || !rp_holder_is_reachable(node, slot))
+		if (!rp_holder_may_serve(node, slot, &shell->placement, listed))
 			continue;
 		while (at < list_length(slots) &&
 			   holder_merit(node, list_nth_int(slots, at)) >= holder_merit(node, slot))
@@ -446,6 +459,8 @@ loss_report(RpNode *node, const RpShell *shell, int slot, const char *error)
 pg_noreturn static void
 failure_report(const RpShell *shell, P2pFetchResult best, const char *error)
 {
+	if (is_fruitless(best))
+		spoke_refuse(rp_node_current(), shell);
 	if (best == P2P_FETCH_BEHIND)
 		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				errmsg("no node with a replica of table \"%s\" is up to date", shell->name),

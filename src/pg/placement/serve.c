@@ -33,6 +33,7 @@
 #include "utils/timeout.h"
 
 #include "link/answer.h"
+#include "link/linkage.h"
 #include "link/session.h"
 #include "node/progress/applied.h"
 #include "node/progress/progress.h"
@@ -534,7 +535,7 @@ step_run(void *arg)
 	{
 		request->result = table_enter(request);
 		if (request->result == P2P_FETCH_ROWS && request->fetch->step == P2P_FETCH_CONFIRM &&
-			!is_listed(request))
+			(!is_listed(request) || rp_node_is_spoke(request->node)))
 			request->result = P2P_FETCH_NO_REPLICA;
 		if (request->result == P2P_FETCH_ROWS)
 			rows_answer(request, NULL);

@@ -74,6 +74,18 @@ rp_placement_store(Oid relation, const RpPlacement *placement)
 }
 
 /*
+ * Return whether this node is a spoke without a link to a holder that is active. A spoke confirms
+ * no replica (serve.c), so no node has dropped its rows in reliance on those here.
+ */
+static bool
+is_beyond_hubs(const RpNodeView *view, int slot)
+{
+	return view->members[RP_SELF].m.is_spoke && slot > RP_SELF && slot < view->nmembers &&
+		   view->members[slot].m.linkage == RP_LINKAGE_NONE &&
+		   rp_view_member_state(view, slot) == RP_STATE_ACTIVE;
+}
+
+/*
  * Return whether the rows here can be dropped. A replica needs the confirmation of all other listed
  * holders. Leftover rows are no replica, and are of use only if no node has one. So one
  * confirmation is enough for them, and a lost holder does not keep this node from replacing it.
@@ -90,13 +102,13 @@ replicas_are_confirmed(RpNode *node, const RpNodeView *view, const RpPlacedTable
 	foreach(cell, table->placement.nodes)
 	{
 		const RpPlace *place = lfirst(cell);
+		int slot = rp_member_by_name(node, place->node);
 
 		if (place->replica_state != P2P_PLACE_HOLDS ||
 			strcmp(place->node, node->members[RP_SELF].name) == 0 ||
 			(table->has_garbage && (any || !rp_places_is_member(view, place->node))))
 			continue;
-		if (rp_replica_confirm(rp_shell(rel), rp_member_by_name(node, place->node)) ==
-			P2P_FETCH_ROWS)
+		if (is_beyond_hubs(view, slot) || rp_replica_confirm(rp_shell(rel), slot) == P2P_FETCH_ROWS)
 			any = true;
 		else
 			silent = place->node;
@@ -223,10 +235,7 @@ donors_find(RpNode *node, const RpPlacedTable *table, bool listed)
 
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
-		const RpMember *member = &node->members[slot];
-
-		if ((rp_replica_state(&table->placement, member->name) == P2P_PLACE_HOLDS) == listed &&
-			member->role != RP_ROLE_RELAY && rp_holder_is_reachable(node, slot))
+		if (rp_holder_may_serve(node, slot, &table->placement, listed))
 			slots = lappend_int(slots, slot);
 	}
 	return slots;
