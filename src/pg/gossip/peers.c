@@ -324,7 +324,8 @@ control_link_continue(RpPeers *peers, int slot, bool ready)
 	RpPeer *peer = &peers->peers[slot];
 	bool was_open = rp_link_is_open(peer->control);
 
-	if (rp_election_runs(peers->node))
+	if (rp_election_runs(peers->node) && !peers->node->members[RP_SELF].is_spoke &&
+		!peers->node->members[slot].is_spoke)
 		rp_link_backoff_shorten(peer->control);
 	switch (rp_link_step(peer->control, ready))
 	{

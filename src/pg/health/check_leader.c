@@ -87,6 +87,10 @@ rp_check_leader(RpHealthRun *run)
 		rp_found(run, P2P_FOUND_NO_LEADER,
 				 (RpFacts) {.more = ": this node is elected, and prepares its tables",
 							.hint = "See replp2p.stat_lag."});
+	else if (leader < 0 && obstacle == P2P_OBSTACLE_SPOKE)
+		rp_found(run, P2P_FOUND_NO_LEADER,
+				 (RpFacts) {.hint = "A spoke learns of the leader from its hubs. Repair the "
+									"connections to them, or see replp2p.health() there."});
 	else if (leader < 0 && obstacle == P2P_OBSTACLE_PRIORITY)
 		rp_found(
 			run, P2P_FOUND_NO_LEADER,

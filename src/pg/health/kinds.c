@@ -382,7 +382,7 @@ static const RpKind kinds[] = {
 								"Remove the cause that replp2p.health() names on that node."},
 	[P2P_FOUND_FEW_VOTERS] =
 		{"leader", WARN, "the number of voters is {1}, so the loss of one would stop all writes",
-		 "Add a node, unless one is joining. A relay is enough.", true},
+		 "Add a node that is no spoke, unless one is joining. A relay is enough.", true},
 	[P2P_FOUND_CANNOT_LEAD] = {"leader", WARN, "the node could not take over as leader{more}",
 							   "Remove the cause, which replp2p.health() names on that node."},
 	[P2P_FOUND_SILENT_SERVER] = {"leader", CRITICAL, "its server does not answer new connections",

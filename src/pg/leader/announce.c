@@ -110,7 +110,8 @@ rp_election_announce(RpNode *node)
 	/* after a start, the node is bound although it has not heard from a leader */
 	if (p2p_record_is_off(&e->record))
 		shared->leader_seen_us = 0;
-	else if (p2p_election_leads(e->state) || (!e->leads && shared->outcome.led_until_us != 0 &&
-											  e->bound_until_us > shared->outcome.led_until_us))
+	else if (p2p_election_leads(e->state) ||
+			 (!e->leads && shared->outcome.led_until_us != 0 &&
+			  Max(e->bound_until_us, e->told_until_us) > shared->outcome.led_until_us))
 		shared->leader_seen_us = e->facts.now_us;
 }

@@ -5,6 +5,8 @@
  * The first two check the vote messages of all members. Then they repeat an order until the workers
  * have carried it out. An order lapses if its session ends. The checks only serve for clear errors:
  * the election is safe with any order but that of force_leader().
+ *
+ * No node has links to all spokes, so the failure detector says which of them run.
  */
 #include "postgres.h"
 
@@ -22,10 +24,12 @@
 #include "leader/writable.h"
 #include "membership/member_name.h"
 #include "membership/membership.h"
+#include "membership/node_view.h"
 #include "membership/setup.h"
 #include "node/workers/worker.h"
 #include "sequences/led.h"
 #include "server/compat_version.h"
+#include "spokes/rules.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
 
@@ -116,7 +120,7 @@ is_last_candidate(RpNode *node, const List *poll, int slot)
 		const RpPolled *polled = lfirst(cell);
 
 		if (!polled->has_answered || node->members[polled->slot].role != RP_ROLE_PEER ||
-			polled->vote_message.priority == 0)
+			node->members[polled->slot].is_spoke || polled->vote_message.priority == 0)
 			continue;
 		if (polled->slot != slot)
 			return false;
@@ -130,8 +134,11 @@ rp_majority_without_required(RpNode *node, int slot)
 {
 	List *poll;
 
-	if (rp_election(node).state == P2P_ELECTION_FREE)
+	if (rp_election(node).state == P2P_ELECTION_FREE ||
+		!rp_member_may_count(&node->members[slot], rp_outcome(node)))
 		return;
+	rp_spoke_refuse(node, RP_SELF, "remove a voter from a group with a leader",
+					"Call the function on a node that is no spoke.");
 	poll = poll_take(node);
 	if (!((RpPolled *) linitial(poll))->has_answered || !has_majority(poll, slot))
 		ereport(
@@ -157,6 +164,17 @@ rp_follower_required(RpNode *node, const char *function)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot execute %s on the leader", function),
 				errhint("Call replp2p.set_leader() with the name of another node first."));
+}
+
+void
+rp_non_voter_required(RpNode *node)
+{
+	if (p2p_record_has_voter(&rp_outcome(node)->record, &node->members[RP_SELF].origin))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("a voter cannot become a spoke"),
+				errdetail("The group has a leader, and its voters must reach one another."),
+				errhint("Switch the leader off meanwhile, by replp2p.set_leader(NULL). Or let this "
+						"node leave the group, and join it as a spoke."));
 }
 
 pg_noreturn static void
@@ -194,6 +212,34 @@ ending_await(RpNode *node, const List *poll, const RpPolled *member, bool must_e
 	}
 }
 
+/* Return whether a slot has a spoke that is a member. */
+static bool
+is_spoke(const RpNodeView *view, int slot)
+{
+	return view->members[slot].m.status == RP_MEMBER_ADMITTED && view->members[slot].m.is_spoke;
+}
+
+/* ERROR unless all spokes run. One that is off would accept writes after its start. */
+static void
+spokes_required(void)
+{
+	const RpNodeView *view = rp_node_view_required();
+	StringInfo names = makeStringInfo();
+
+	for (int slot = 0; slot < view->nmembers; slot++)
+	{
+		if (is_spoke(view, slot) && rp_view_member_state(view, slot) != RP_STATE_ACTIVE)
+			appendStringInfo(names, "%s\"%s\"", names->len > 0 ? ", " : "",
+							 view->members[slot].m.name);
+	}
+	if (names->len > 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot switch the leader on unless all spokes are active"),
+				errdetail("These spokes may have writes that the leader would overlook: %s.",
+						  names->data),
+				errhint("Start or evict them. Once the group has a leader, spokes can be off."));
+}
+
 /* ERROR unless the mode can be switched on. All members must stop writing for that. */
 static void
 group_required(const List *poll)
@@ -205,9 +251,10 @@ group_required(const List *poll)
 				errmsg("a leader needs at least %d voters, but the group has %d", RP_MIN_VOTERS,
 					   list_length(poll)),
 				errdetail("The loss of one node would stop all writes."),
-				errhint("Add a node. A relay is enough."));
+				errhint("Add a node that is no spoke. A relay is enough."));
 	foreach(cell, poll)
 		fitness_required(lfirst(cell), false);
+	spokes_required();
 	rp_writable_tables_report();
 }
 
@@ -280,12 +327,17 @@ sequences_await(void)
 static RpNode *
 call_begin(const char *function)
 {
+	RpNode *node;
+
 	PreventInTransactionBlock(true, function); /* a rollback would not undo it */
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		ereport(ERROR, errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
 				errmsg("%s cannot run in a transaction that has written", function),
 				errhint("Call it in a statement of its own."));
-	return rp_voting_node_required(function);
+	node = rp_voting_node_required(function);
+	rp_spoke_refuse(node, RP_SELF, "choose the leader",
+					psprintf("Call %s on a node that is no spoke.", function));
+	return node;
 }
 
 /* Warn if a new leader will not stay. */
@@ -323,6 +375,8 @@ rp_set_leader(PG_FUNCTION_ARGS)
 	const RpPolled *target = NULL;
 	ListCell *cell;
 
+	if (slot >= 0)
+		rp_spoke_refuse(node, slot, "lead the group", "Name a node that is no spoke.");
 	foreach(cell, poll)
 	{
 		if (((RpPolled *) lfirst(cell))->slot == slot)
@@ -349,7 +403,7 @@ rp_set_leader(PG_FUNCTION_ARGS)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("timed out while setting the leader"),
 				is_undone ? errdetail("The group has no leader, as before. A member is far behind, "
-									  "or has a prepared transaction.")
+									  "or has a prepared transaction, or a spoke does not answer.")
 						  : 0,
 				errhint("See replp2p.health() and replp2p.stat_members."));
 	}
@@ -391,6 +445,32 @@ rp_force_main(Datum dboid)
 	CommitTransactionCommand();
 }
 
+static void
+member_give_up(RpNode *node, int slot, const char *name)
+{
+	node->leadership->lost[slot] = true;
+	ereport(WARNING, errmsg("evicting node \"%s\"", name),
+			errdetail("Confirmed commits are lost if only the evicted nodes have them."),
+			errhint("Keep its files, and keep clients away from it. The evicted nodes "
+					"could elect a leader of their own."));
+}
+
+/* A spoke that is off may have applied commits that the new leader lacks. */
+static void
+lost_spokes_give_up(RpNode *node)
+{
+	const RpNodeView *view = rp_node_view_required();
+
+	for (int slot = RP_SELF + 1; slot < view->nmembers; slot++)
+	{
+		RpMemberState state = rp_view_member_state(view, slot);
+
+		if (is_spoke(view, slot) && !node->leadership->lost[slot] && state != RP_STATE_ACTIVE &&
+			state != RP_STATE_SYNCING && state != RP_STATE_LEAVING)
+			member_give_up(node, slot, view->members[slot].m.name);
+	}
+}
+
 /* SQL: force_leader(). */
 Datum
 rp_force_leader(PG_FUNCTION_ARGS)
@@ -412,13 +492,10 @@ rp_force_leader(PG_FUNCTION_ARGS)
 	{
 		const RpPolled *polled = lfirst(cell);
 
-		node->leadership->lost[polled->slot] = !polled->has_answered;
 		if (!polled->has_answered)
-			ereport(WARNING, errmsg("evicting node \"%s\"", polled->name),
-					errdetail("Confirmed commits are lost if only the evicted nodes have them."),
-					errhint("Keep its files, and keep clients away from it. The evicted nodes "
-							"could elect a leader of their own."));
+			member_give_up(node, polled->slot, polled->name);
 	}
+	lost_spokes_give_up(node);
 	rp_worker_run("force", "rp_force_main");
 	if (!order_give(node, list_make1(self), P2P_ORDER_FORCE, self))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

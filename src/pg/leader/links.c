@@ -2,7 +2,8 @@
  * links.c
  *	  The leader worker's links, on which it sends vote messages.
  *
- * All nodes keep their links, since clients may take all connections when the leader fails.
+ * All nodes keep their links, since clients may take all connections when the leader fails. The
+ * exception is a spoke: no election needs its links, and a hub has many spokes.
  * core/p2p_canvass.c says when a request is due, and to which request a reply belongs.
  */
 #include "postgres.h"
@@ -21,6 +22,7 @@ typedef struct Member
 {
 	RpLink *link; /* NULL = none */
 	P2pOrigin origin;
+	bool is_spoke;
 	int number; /* in the set */
 	P2pCanvass canvass;
 } Member;
@@ -55,6 +57,17 @@ link_follow(Member *member, const P2pOrigin *origin, const char *dsn)
 				  *origin};
 }
 
+/* Return whether it is worth connecting to a member. Many spokes are off for days. */
+static bool
+is_within_reach(RpNode *node, int slot)
+{
+	RpLinkage linkage = node->members[slot].linkage;
+
+	return linkage == RP_LINKAGE_DIRECT ||
+		   (linkage == RP_LINKAGE_TUNNEL &&
+			((volatile RpContact *) &node->contacts->members[slot])->connected);
+}
+
 static void
 links_follow(RpNode *node, bool are_needed)
 {
@@ -69,16 +82,19 @@ links_follow(RpNode *node, bool are_needed)
 		char dsn[P2P_DSN_SIZE];
 		P2pOrigin origin;
 		bool is_needed;
+		bool is_spoke;
 
 		LWLockAcquire(&node->lock, LW_SHARED);
-		is_needed =
-			are_needed && member->status == RP_MEMBER_ADMITTED && !rp_peer_is_blocked(member->name);
+		is_needed = are_needed && member->status == RP_MEMBER_ADMITTED &&
+					is_within_reach(node, slot) && !rp_peer_is_blocked(member->name);
+		is_spoke = member->is_spoke;
 		origin = member->origin;
 		strlcpy(dsn, member->dsn, sizeof(dsn));
 		LWLockRelease(&node->lock);
 		if (!p2p_origin_equal(&origin, &members[slot].origin))
 			node->leadership->priorities[slot] = 0;
 		link_follow(&members[slot], &origin, is_needed ? dsn : NULL);
+		members[slot].is_spoke = is_spoke;
 	}
 	MemoryContextSwitchTo(old);
 }
@@ -102,27 +118,35 @@ request_send(Member *member, const P2pCanvassFacts *facts, P2pVoteMessage *vote_
 {
 	if (p2p_canvass_due_us(&member->canvass, facts, vote_message) <= facts->now_us)
 	{
+		static P2pVoteMessage for_spoke;
+		P2pVoteMessage *sent = vote_message;
 		StringInfoData request;
 
-		p2p_canvass_send(&member->canvass, facts, vote_message);
+		if (member->is_spoke)
+		{
+			for_spoke = *vote_message;
+			sent = &for_spoke;
+		}
+		p2p_canvass_send(&member->canvass, facts, sent);
 		initStringInfo(&request);
-		rp_vote_message_write(&request, vote_message);
+		rp_vote_message_write(&request, sent);
 		rp_link_queue(member->link, request.data, request.len, facts->lease_us / 1000);
 	}
 	return p2p_canvass_due_us(&member->canvass, facts, vote_message);
 }
 
 int64
-rp_vote_messages_send(RpNode *node, P2pVoteMessage *vote_message, bool speaks, int64 lease_us)
+rp_vote_messages_send(RpNode *node, const RpSending *sending)
 {
+	P2pVoteMessage *vote_message = sending->vote_message;
 	P2pCanvassFacts facts = {.now_us = rp_monotonic_us(),
-							 .lease_us = lease_us,
-							 .speaks = speaks,
+							 .lease_us = sending->lease_us,
+							 .speaks = sending->speaks,
 							 .is_asked = rp_majority_is_asked(node)};
-	int64 next_us = facts.now_us + lease_us;
+	int64 next_us = facts.now_us + facts.lease_us;
 	bool follows_batches = false;
 
-	links_follow(node, vote_message != NULL);
+	links_follow(node, sending->keeps_links);
 	if (vote_message == NULL)
 	{
 		news[0] = 0;
@@ -137,7 +161,9 @@ rp_vote_messages_send(RpNode *node, P2pVoteMessage *vote_message, bool speaks, i
 		if (members[slot].link == NULL || !rp_link_is_open(members[slot].link))
 			continue;
 		facts.rtt_us = ((volatile RpContact *) &node->contacts->members[slot])->rtt_us;
-		follows_batches |= vote_message->leads && facts.rtt_us >= P2P_CANVASS_DISTANT_US;
+		facts.spoke = members[slot].is_spoke ? &members[slot].origin : NULL;
+		follows_batches |=
+			vote_message->leads && facts.spoke == NULL && facts.rtt_us >= P2P_CANVASS_DISTANT_US;
 		due_us = request_send(&members[slot], &facts, vote_message);
 		next_us = Min(next_us, due_us);
 	}
@@ -167,7 +193,8 @@ link_continue(RpNode *node, Member *member)
 {
 	RpLink *link = member->link;
 
-	rp_link_backoff_shorten(link);
+	if (!node->members[RP_SELF].is_spoke || rp_link_is_open(link))
+		rp_link_backoff_shorten(link);
 	for (bool is_ready = rp_linkset_ready(set, member->number);
 		 rp_link_step(link, is_ready) == RP_LINK_REPLIED; is_ready = false)
 		reply_take(node, member);
@@ -206,7 +233,7 @@ rp_vote_messages_are_answered(void)
 {
 	for (const Member *member = members; member < members + nmembers; member++)
 	{
-		if (member->link != NULL && rp_link_is_open(member->link) &&
+		if (member->link != NULL && !member->is_spoke && rp_link_is_open(member->link) &&
 			member->canvass.answered_us < news_us)
 			return false;
 	}

@@ -26,6 +26,7 @@ rp_obstacle_text(P2pObstacle obstacle)
 		[P2P_OBSTACLE_SHUTDOWN] = "its server is shutting down",
 		[P2P_OBSTACLE_SILENT] = "its server does not answer new connections",
 		[P2P_OBSTACLE_PRIORITY] = "its setting replp2p.leader_priority is 0",
+		[P2P_OBSTACLE_SPOKE] = "it is a spoke",
 	};
 
 	return texts[obstacle];

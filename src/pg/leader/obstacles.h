@@ -18,7 +18,7 @@ rp_obstacle_is_intended(P2pObstacle obstacle)
 {
 	return obstacle == P2P_CAN_LEAD || obstacle == P2P_OBSTACLE_READ_ONLY ||
 		   obstacle == P2P_OBSTACLE_RELAY || obstacle == P2P_OBSTACLE_MAINTENANCE ||
-		   obstacle == P2P_OBSTACLE_PRIORITY;
+		   obstacle == P2P_OBSTACLE_PRIORITY || obstacle == P2P_OBSTACLE_SPOKE;
 }
 
 #endif /* RP_LEADER_OBSTACLES_H */

@@ -59,6 +59,7 @@ reply_receive(RpNode *node, RpPeerSession *session, P2pVoteMessage *vote_message
 List *
 rp_poll_open(RpNode *node)
 {
+	RpOutcome *outcome = rp_outcome(node);
 	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
 	List *poll = NIL;
 	List *calls = NIL;
@@ -67,9 +68,12 @@ rp_poll_open(RpNode *node)
 	rp_identity_read(MyDatabaseId, me);
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
+		const RpMember *member = &node->members[slot];
 		RpPolled *polled;
 
-		if (slot != RP_SELF && node->members[slot].status != RP_MEMBER_ADMITTED)
+		if (slot != RP_SELF &&
+			(member->status != RP_MEMBER_ADMITTED || member->linkage == RP_LINKAGE_NONE ||
+			 !rp_member_may_count(member, outcome)))
 			continue;
 		polled = palloc0_object(RpPolled);
 		polled->slot = slot;
@@ -84,6 +88,7 @@ rp_poll_open(RpNode *node)
 	}
 	rp_peers_open(calls, me, "replp2p");
 	list_free(calls);
+	pfree(outcome);
 	return poll;
 }
 

@@ -23,8 +23,9 @@ typedef struct RpPolled
 } RpPolled;
 
 /*
- * Connect to the members that can be reached. Returns a list of RpPolled * with all members, this
- * node first. The connections end with CurrentMemoryContext, or by rp_poll_close().
+ * Connect to the members that can be reached. Returns a list of RpPolled * with this node, and then
+ * all members to which it has links, except spokes that are no voters. The connections end with
+ * CurrentMemoryContext, or by rp_poll_close().
  */
 List *rp_poll_open(RpNode *node);
 /* Ask each member for its vote message, and give it an order unless that is P2P_ORDER_NONE. */

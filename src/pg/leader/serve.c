@@ -40,9 +40,11 @@
  * lease the request has renewed, or 0.
  */
 static void
-reply_make(RpNode *node, const P2pElector *e, uint64 leased_tenure, P2pVoteMessage *vote_message)
+reply_make(RpNode *node, const P2pElector *e, uint64 leased_tenure, P2pReplyForm form,
+		   P2pVoteMessage *vote_message)
 {
 	p2p_terms_tell(e, vote_message);
+	p2p_reply_shape(e, form, vote_message);
 	vote_message->granted = leased_tenure;
 	rp_vote_end(node);
 }
@@ -55,6 +57,7 @@ rp_vote_message_answer(RpNode *node, const P2pOrigin *from, P2pVoteMessage *vote
 	uint64 known_length = vote_message->known_length;
 	bool has_order = vote_message->order != P2P_ORDER_NONE;
 	P2pElector *e;
+	P2pReplyForm form;
 	uint64 leased_tenure;
 
 	/*
@@ -75,7 +78,8 @@ rp_vote_message_answer(RpNode *node, const P2pOrigin *from, P2pVoteMessage *vote
 		 (e = rp_vote_begin(node)) == NULL))
 		return false;
 	leased_tenure = p2p_terms_serve(e, from, vote_message);
-	reply_make(node, e, leased_tenure, vote_message);
+	form = p2p_reply_form(e, vote_message);
+	reply_make(node, e, leased_tenure, form, vote_message);
 	/* the leader worker sends the requests that carry out an order */
 	if (has_order)
 		rp_worker_wake(node, RP_WORKER_LEADER);
@@ -88,7 +92,7 @@ rp_vote_message_answer(RpNode *node, const P2pOrigin *from, P2pVoteMessage *vote
 		   (e = rp_vote_begin(node)) != NULL)
 	{
 		p2p_terms_step(e);
-		reply_make(node, e, leased_tenure, vote_message);
+		reply_make(node, e, leased_tenure, form, vote_message);
 	}
 	ConditionVariableCancelSleep();
 	return true;

@@ -92,6 +92,8 @@ workers_work(RpNode *node, const P2pElector *e)
 static P2pObstacle
 obstacle_find(RpNode *node, const P2pElector *e)
 {
+	if (p2p_member_is_spoke(e, &e->self))
+		return P2P_OBSTACLE_SPOKE;
 	if (rp_node_status(node) != RP_NODE_ACTIVE)
 		return P2P_OBSTACLE_STATUS;
 	if (e->state == P2P_ELECTION_FREE && !has_processes())
@@ -121,16 +123,21 @@ members_read(RpNode *node, P2pElector *e)
 	P2pTermFacts *facts = &e->facts;
 
 	p2p_vector_clear(&facts->members);
-	facts->hears_leader = false;
+	p2p_vector_clear(&facts->spokes);
+	facts->hears_leader = facts->is_hub = false;
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
 		const RpMember *member = &node->members[slot];
 
-		if (member->status == RP_MEMBER_ADMITTED || slot == RP_SELF)
-			(void) p2p_vector_set(&facts->members, &member->origin, 1);
 		if (p2p_origin_equal(&member->origin, &e->record.config.leader))
 			facts->hears_leader = node->contacts->members[slot].connected;
+		if (member->status != RP_MEMBER_ADMITTED && slot != RP_SELF)
+			continue;
+		(void) p2p_vector_set(&facts->members, &member->origin, 1);
+		if (member->is_spoke)
+			(void) p2p_vector_set(&facts->spokes, &member->origin, 1);
+		facts->is_hub |= slot != RP_SELF && member->linkage == RP_LINKAGE_TUNNEL;
 	}
 	facts->is_evicting = !rp_evictions_are_final(node);
 	LWLockRelease(&node->lock);

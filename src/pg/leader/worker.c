@@ -2,7 +2,8 @@
  * worker.c
  *	  The leader worker: takes part in the election for its node.
  *
- * It runs on each node while the group has a leader, and exits when the mode is off.
+ * It runs on each node while the group has a leader, and exits when the mode is off. On a hub, it
+ * stays for another lease, to tell the spokes.
  *
  *	  probe.c -> step of the election -> vote messages (links.c) -> election state (tasks.c) -> wait
  *	  for replies
@@ -66,9 +67,8 @@ round_run(RpNode *node)
 	int64 probe_us = rp_probe_continue(node);
 	P2pElector *e = rp_vote_begin(node);
 	int64 due_us = rp_monotonic_us() + LOOK_US;
-	int64 lease_us = LOOK_US;
+	RpSending sending = {.lease_us = LOOK_US};
 	int64 next_us;
-	bool speaks = false;
 
 	if (e != NULL)
 	{
@@ -77,18 +77,22 @@ round_run(RpNode *node)
 		else
 			p2p_terms_step(e);
 		p2p_terms_tell(e, &vote_message);
-		speaks = p2p_terms_must_send(e);
-		lease_us = p2p_elector_lease_us(e);
-		if (e->state == P2P_ELECTION_FOLLOWING && !speaks && !ShutdownRequestPending)
-			due_us = e->bound_until_us;
+		sending.vote_message = &vote_message;
+		sending.speaks = p2p_terms_must_send(e);
+		sending.keeps_links =
+			sending.speaks || !p2p_member_is_spoke(e, &e->self) || p2p_spoke_must_ask(e);
+		sending.lease_us = p2p_elector_lease_us(e);
+		if (e->state == P2P_ELECTION_FOLLOWING && !sending.speaks && !ShutdownRequestPending)
+			due_us = p2p_member_is_spoke(e, &e->self) ? Max(due_us, e->told_until_us)
+													  : e->bound_until_us;
 		rp_vote_end(node);
 	}
-	next_us = rp_vote_messages_send(node, e != NULL ? &vote_message : NULL, speaks, lease_us);
+	next_us = rp_vote_messages_send(node, &sending);
 	if (rp_task_continue(node))
 		due_us = rp_monotonic_us() + SOON_MS * INT64CONST(1000);
 	rp_vote_messages_receive(node, Min(Min(due_us, probe_us), next_us));
 	MemoryContextReset(CurrentMemoryContext);
-	return speaks;
+	return sending.speaks;
 }
 
 void

@@ -479,9 +479,9 @@ joiner_absent_required(RpNode *node)
 						"by another one."));
 }
 
-/* ERROR if this node has replicas that the other nodes might lack. */
+/* ERROR if this node has replicas that the other nodes might lack. `more` ends the hint. */
 static void
-replicas_absent_required(void)
+replicas_absent_required(const char *more)
 {
 	RpNodeView *view = rp_node_view();
 	ListCell *cell;
@@ -496,9 +496,8 @@ replicas_absent_required(void)
 					errmsg("this node has a replica of table \"%s\", which is not on all nodes",
 						   get_rel_name(table->relation)),
 					errhint("Call replp2p.drain_node('%s'), and wait until replp2p.placements "
-							"shows no replica on this node. With force => true this node leaves at "
-							"once, but rows that no other node has are then missing there.",
-							view->members[RP_SELF].m.name));
+							"shows no replica on this node. %s",
+							view->members[RP_SELF].m.name, more));
 	}
 }
 
@@ -566,7 +565,8 @@ rp_leave_group(PG_FUNCTION_ARGS)
 		if (refusal != NULL)
 			rp_write_refuse(refusal);
 		joiner_absent_required(node);
-		replicas_absent_required();
+		replicas_absent_required("With force => true this node leaves at once, but rows that no "
+								 "other node has are then missing there.");
 		dependent_absent_required(node);
 	}
 	/*
@@ -671,8 +671,11 @@ spoke_possible_required(RpNode *node, const char *name, const char *dsn)
 				errmsg("this node cannot be a spoke of these hubs"), errdetail_internal("%s", why),
 				errhint("Name members that are no spokes: see replp2p.stat_members."));
 	rp_catalog_close(&catalog);
+	if (rp_node_is_spoke(node))
+		return;
+	rp_non_voter_required(node);
 	dependent_absent_required(node);
-	replicas_absent_required();
+	replicas_absent_required("A spoke cannot have replicas.");
 }
 
 /*

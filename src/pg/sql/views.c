@@ -114,7 +114,7 @@ put_election(RpRow *row, const RpMember *member, int slot)
 	bool is_off = p2p_record_is_off(&outcome->record);
 	int priority = -1;
 
-	if (node != NULL && member->status == RP_MEMBER_ADMITTED)
+	if (node != NULL && member->status == RP_MEMBER_ADMITTED && !member->is_spoke)
 		priority =
 			slot == RP_SELF ? rp_leader_priority : (int) (node->leadership->priorities[slot] - 1);
 	rp_row_datum(row, BoolGetDatum(rp_leader_slot(node, outcome) == slot), is_off);

@@ -127,6 +127,12 @@ rp_leader_slot(RpNode *node, const RpOutcome *outcome)
 	return rp_member_by_origin(node, &record->config.leader);
 }
 
+bool
+rp_member_may_count(const RpMember *member, const RpOutcome *outcome)
+{
+	return !member->is_spoke || p2p_record_has_voter(&outcome->record, &member->origin);
+}
+
 uint64
 rp_chosen_seq(RpNode *node)
 {
@@ -205,7 +211,9 @@ rp_leadership_publish(RpNode *node)
 {
 	RpLeadership *shared = node->leadership;
 	P2pElector *e = &shared->elector;
-	bool wants_worker = e->state != P2P_ELECTION_FREE || p2p_terms_must_send(e);
+	bool wants_worker =
+		e->state != P2P_ELECTION_FREE || p2p_terms_must_send(e) || p2p_hub_must_tell(e);
+	int64 follows_until_us = Max(e->bound_until_us, e->told_until_us);
 	bool is_news = e->is_dirty;
 	bool has_grown = !p2p_vector_covers(&shared->outcome.record.chosen, &e->record.chosen);
 
@@ -214,10 +222,10 @@ rp_leadership_publish(RpNode *node)
 		record_write(node->dboid, &e->record);
 	e->is_dirty = false;
 	LWLockAcquire(&shared->lock, LW_EXCLUSIVE);
-	is_news |= !e->leads && e->bound_until_us < shared->outcome.led_until_us;
+	is_news |= !e->leads && follows_until_us < shared->outcome.led_until_us;
 	shared->outcome.record = e->record;
 	shared->outcome.obstacle = e->facts.obstacle;
-	shared->outcome.led_until_us = e->leads ? e->lease_until_us : e->bound_until_us;
+	shared->outcome.led_until_us = e->leads ? e->lease_until_us : follows_until_us;
 	shared->outcome.confirmed_us = p2p_terms_confirmed_us(e);
 	LWLockRelease(&shared->lock);
 	if (e->state == P2P_ELECTION_FREE &&
@@ -233,11 +241,10 @@ rp_leadership_publish(RpNode *node)
 		rp_liveness_report(node, &shared->sync_us);
 		rp_launcher_wake();
 	}
-	if (is_news)
-	{
+	if (is_news || (has_grown && e->facts.is_hub))
 		rp_worker_wake(node, RP_WORKER_LEADER);
+	if (is_news)
 		rp_sync_wake();
-	}
 	if (is_news || (has_grown && !e->leads))
 		rp_worker_wake(node, RP_WORKER_APPLY);
 	if (is_news || has_grown || rp_majority_is_asked(node))

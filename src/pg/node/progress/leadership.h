@@ -11,6 +11,7 @@
 
 #include "node/shmem.h"
 #include "support/monotonic.h"
+#include "p2p_spoke_terms.h"
 #include "p2p_terms.h"
 
 /* The outcome of the election so far, as far as it is on disk. */
@@ -125,6 +126,8 @@ rp_liveness_report(RpNode *node, pg_atomic_uint64 *sign)
 RpOutcome *rp_outcome(RpNode *node);
 /* Return the slot of the member that leads now, as far as this node knows, or -1. */
 int rp_leader_slot(RpNode *node, const RpOutcome *outcome);
+/* Return whether a member is a voter, or can become one. */
+bool rp_member_may_count(const RpMember *member, const RpOutcome *outcome);
 /* Return the seq up to which the own transactions are chosen, or taken back. */
 uint64 rp_chosen_seq(RpNode *node);
 /* Return the fate of a transaction whose batch names this tenure, or 0. */
