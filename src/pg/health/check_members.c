@@ -11,11 +11,13 @@
 #include "health/check_schemas.h"
 #include "health/checks.h"
 #include "health/kinds.h"
+#include "link/link.h"
 #include "membership/majority.h"
 #include "membership/members.h"
 #include "node/status/protocol.h"
 #include "node/subjects/flow_state.h"
 #include "query/catalog.h"
+#include "spokes/rules.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 
@@ -97,6 +99,19 @@ find_breaks(RpHealthRun *run, int slot)
 							.more = rp_because(member->contact.link_error)});
 }
 
+/* Return whether a member is a spoke of which no hub is a member. */
+static bool
+lacks_hub(const RpNodeView *view, int slot)
+{
+	const RpMember *m = &view->members[slot].m;
+	bool lacks = m->is_spoke;
+
+	for (int hub = 0; hub < view->nmembers && lacks; hub++)
+		lacks = !rp_slots_has(&m->hubs, hub) || view->members[hub].m.is_spoke ||
+				view->members[hub].m.status != RP_MEMBER_ADMITTED;
+	return lacks;
+}
+
 /* Which members are unreachable, or do not follow the protocol? */
 void
 rp_check_members(RpHealthRun *run)
@@ -109,12 +124,15 @@ rp_check_members(RpHealthRun *run)
 	{
 		const RpMember *m = &view->members[slot].m;
 		TimestampTz seen = rp_view_last_seen(view, slot);
+		bool needs_hub = lacks_hub(view, m->is_spoke ? slot : RP_SELF);
 		const char *error;
 
 		/* the members that have links to it report it */
-		if (!rp_is_peer(view, slot) || m->linkage == RP_LINKAGE_NONE)
+		if (!rp_is_peer(view, slot) || (m->linkage == RP_LINKAGE_NONE && !needs_hub))
 			continue;
 		error = rp_view_link_error(&view->members[slot].contact);
+		/* only another member can tell a spoke that its hub has a successor */
+		needs_hub |= view->members[RP_SELF].m.is_spoke && strstr(error, RP_OTHER_NODE_TEXT) != NULL;
 		find_fault(run, &view->members[slot]);
 		find_breaks(run, slot);
 		rp_password_find(run, slot);
@@ -123,7 +141,7 @@ rp_check_members(RpHealthRun *run)
 					 (RpFacts) {.a = m->name,
 								.since = seen,
 								.more = rp_because(error),
-								.hint = rp_password_hint(error)});
+								.hint = needs_hub ? RP_OTHER_HUB_HINT : rp_password_hint(error)});
 		else if (rp_view_member_state(view, slot) == RP_STATE_ACTIVE)
 			find_no_link(run, slot);
 	}

@@ -79,7 +79,8 @@ static const struct
 	{ERRCODE_FEATURE_NOT_SUPPORTED, "leads to a server whose replp2p is too new for this one",
 	 "Update replp2p on this server."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "leads to another database",
-	 "Give the connection string by which the other nodes reach this database."},
+	 "Give the connection string by which the other nodes reach this database, or by which a "
+	 "spoke reaches itself."},
 	{ERRCODE_INVALID_PARAMETER_VALUE, "leads to this database, but a node cannot join itself",
 	 "Use an invite that was created on another node."},
 	{ERRCODE_FEATURE_NOT_SUPPORTED, "leads to a server of a newer major version than this one",

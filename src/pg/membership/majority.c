@@ -15,9 +15,12 @@
 #include "support/monotonic.h"
 #include "support/settings.h"
 
-/* Put the times of the last signs of life of all other members into times. Return their number. */
+/*
+ * Put the times of the last signs of life of all other members into times, except for that of one
+ * slot. Return their number.
+ */
 static int
-contact_times(RpNode *node, int64 *times)
+contact_times(RpNode *node, int except, int64 *times)
 {
 	int n = 0;
 
@@ -28,7 +31,7 @@ contact_times(RpNode *node, int64 *times)
 		const RpMember *member = &node->members[slot];
 		const RpContact *contact = &node->contacts->members[slot];
 
-		if (member->status == RP_MEMBER_ADMITTED)
+		if (member->status == RP_MEMBER_ADMITTED && slot != except)
 			times[n++] = Max(contact->contact_us, contact->alive_us);
 	}
 	LWLockRelease(&node->contacts->lock);
@@ -56,7 +59,7 @@ void
 rp_majority_update(RpNode *node)
 {
 	int64 times[RP_MAX_MEMBERS];
-	int n = contact_times(node, times);
+	int n = contact_times(node, RP_SELF, times);
 	int needed = (n + 1) / 2; /* of the others: with this node, more than half of n + 1 */
 
 	qsort(times, n, sizeof(times[0]), latest_first);
@@ -74,7 +77,7 @@ int
 rp_majority_contacts(RpNode *node, int *members)
 {
 	int64 times[RP_MAX_MEMBERS];
-	int n = contact_times(node, times);
+	int n = contact_times(node, RP_SELF, times);
 	int64 now_us = rp_monotonic_us();
 	int contacts = 1;
 
@@ -82,4 +85,18 @@ rp_majority_contacts(RpNode *node, int *members)
 		contacts += now_us < counts_until(times[i]);
 	*members = n + 1;
 	return contacts;
+}
+
+bool
+rp_majority_misses(RpNode *node, int slot)
+{
+	int64 times[RP_MAX_MEMBERS];
+	int n = contact_times(node, slot, times);
+	/* after a split of the network, the others must not count for longer than that member */
+	int64 since_us = rp_monotonic_us() - (int64) rp_dead_after_s * USECS_PER_SEC / 2;
+	int contacts = 1;
+
+	for (int i = 0; i < n; i++)
+		contacts += times[i] > Max(since_us, 0);
+	return contacts * 2 > n + 1;
 }

@@ -22,5 +22,11 @@ bool rp_majority_is_reachable(RpNode *node);
  * to the number of all members.
  */
 int rp_majority_contacts(RpNode *node, int *members);
+/*
+ * Return whether the member in `slot` is silent for a majority of the other members. The caller
+ * knows that it is silent here. Members pass states on, so that also holds for each member that
+ * this node has heard much later.
+ */
+bool rp_majority_misses(RpNode *node, int slot);
 
 #endif /* RP_MEMBERSHIP_MAJORITY_H */

@@ -7,6 +7,10 @@
  * other members must agree. Then it asks one of these for an invite. join/admission/successor.c
  * answers. Only the connections are opened at once, since they take most of the round trips.
  *
+ * No spoke can be asked, and a spoke asks only its hubs. The majority is then one of the members
+ * that are asked. Each of them also speaks for the others: it agrees only while it hears a
+ *majority.
+ *
  * Key and members come from the database, because a standby has no current files, and so no
  * workers.
  */
@@ -18,6 +22,7 @@
 #include "p2p_crypto.h"
 #include "p2p_message.h"
 
+#include "link/linkage.h"
 #include "link/peer_call.h"
 #include "node/key_copy.h"
 #include "node/names.h"
@@ -46,6 +51,11 @@
 #define RESTORE_HINT \
 	"If all nodes were restored or have lost their state, call replp2p.restore_group() on the " \
 	"one whose tables shall count, and replp2p.rejoin() on the others."
+#define SPOKES_HINT \
+	"Call replp2p.restore_group() here, and then replp2p.rejoin() on each spoke. To keep the " \
+	"tables of a spoke instead, remove the keyword hubs from its dsn, evict this node there, and " \
+	"give an invite of it to replp2p.rejoin()."
+#define HUBS_HINT "Give replp2p.rejoin() a dsn that names other hubs."
 
 /* Answers beside the values of P2pErrorCode. */
 #define AGREES 0
@@ -65,6 +75,8 @@ struct RpAsking
 	RpNode *node;
 	RpIdentity me;
 	P2pRejoin request;
+	bool is_spoke;
+	int nunasked; /* members to which this node does not connect */
 	int n;
 	int first_sponsor; /* the one after the leader, whose admission could be lost with void commits
 						*/
@@ -78,35 +90,44 @@ rp_invite_file(void)
 }
 
 RpAsking *
-rp_asking_begin(RpNode *node, bool is_automatic)
+rp_asking_begin(RpNode *node, const char *dsn, bool is_automatic)
 {
 	RpAsking *asking = rp_secret_alloc(sizeof(RpAsking));
 	P2pId leader = rp_outcome(node)->record.config.leader.id;
 	RpCatalog catalog;
+	uint64 nrows;
 
 	rp_crypto_required();
 	asking->node = node;
 	rp_key_copy_read(&asking->me);
 	asking->request.requester = (uint64) PgStartTime ^ (uint64) PostmasterPid << 32;
 	asking->request.is_automatic = is_automatic;
+	asking->is_spoke = rp_dsn_is_spoke(dsn);
 	rp_catalog_open(&catalog);
-	asking->n =
-		(int) rp_catalog_run("SELECT *, EXISTS (SELECT FROM replp2p.local_node, replp2p.former_node"
-							 "  WHERE sponsor_id = m.node_id)"
-							 " FROM (SELECT node_id, node_name, dsn FROM replp2p.members"
-							 "  WHERE slot > 0 AND status = 'admitted'"
-							 "  UNION ALL SELECT sponsor_id, 'sponsor', sponsor_dsn"
-							 "  FROM replp2p.local_node WHERE status = 'joining') m ORDER BY 1",
-							 SPI_OK_SELECT, NULL, 0);
-	asking->n = Min(asking->n, RP_MAX_MEMBERS);
-	for (int i = 0; i < asking->n; i++)
+	nrows = rp_catalog_run("SELECT *, EXISTS (SELECT FROM replp2p.local_node, replp2p.former_node"
+						   "  WHERE sponsor_id = m.node_id)"
+						   " FROM (SELECT node_id, node_name, dsn, true FROM replp2p.members"
+						   "  WHERE slot > 0 AND status = 'admitted'"
+						   "  UNION ALL SELECT sponsor_id, 'sponsor', sponsor_dsn, false"
+						   "  FROM replp2p.local_node WHERE status = 'joining') m ORDER BY 1",
+						   SPI_OK_SELECT, NULL, 0);
+	for (uint64 i = 0; i < nrows && asking->n < RP_MAX_MEMBERS; i++)
 	{
-		rp_column_bytes(i, 1, &asking->members[i].call.id, P2P_ID_SIZE);
-		rp_column_name(i, 2, asking->members[i].name);
-		rp_column_text(i, 3, asking->members[i].call.dsn, P2P_DSN_SIZE);
-		asking->members[i].is_sponsor = DatumGetBool(rp_column(i, 4));
-		if (p2p_id_compare(&asking->members[i].call.id, &leader) == 0)
-			asking->first_sponsor = i + 1;
+		Member *member = &asking->members[asking->n];
+		bool has_name = DatumGetBool(rp_column(i, 4));
+
+		rp_column_bytes(i, 1, &member->call.id, P2P_ID_SIZE);
+		rp_column_name(i, 2, member->name);
+		rp_column_text(i, 3, member->call.dsn, P2P_DSN_SIZE);
+		member->is_sponsor = DatumGetBool(rp_column(i, 5));
+		if (has_name && !rp_linkage_is_direct(dsn, member->name, member->call.dsn))
+		{
+			asking->nunasked++;
+			continue;
+		}
+		asking->n++;
+		if (p2p_id_compare(&member->call.id, &leader) == 0)
+			asking->first_sponsor = asking->n;
 	}
 	rp_catalog_close(&catalog);
 	return asking;
@@ -305,7 +326,14 @@ answers_report(const RpAsking *asking)
 			appendStringInfo(reasons, "%sNode \"%s\": %s", reasons->len > 0 ? "\n" : "",
 							 asking->members[i].name, asking->members[i].reason);
 	}
-	if (is_vetoed(asking))
+	if (asking->n == 0 && asking->nunasked > 0)
+	{
+		appendStringInfoString(reasons, asking->is_spoke
+											? "None of the hubs of this spoke is a member."
+											: "All other members are spokes.");
+		hint = asking->is_spoke ? HUBS_HINT : SPOKES_HINT;
+	}
+	else if (is_vetoed(asking))
 	{
 		code = RP_PLACE_IS_TAKEN;
 		hint = rp_asking_is_evicted(asking)
@@ -323,12 +351,15 @@ answers_report(const RpAsking *asking)
 	}
 	else if (lacks_majority(asking))
 	{
-		message = "this node has no contact with a majority of the other members";
+		message = asking->is_spoke
+					  ? "this node has no contact with a majority of its hubs"
+					  : "this node has no contact with a majority of the other members";
 		hint =
 			"It joins again when it has. If the others are gone for good, call replp2p.rejoin().";
 	}
 	ereport(ERROR, errcode(code), errmsg_internal("%s", message),
-			errdetail_internal("%s", asking->n > 0 ? reasons->data : "There is no other member."),
+			errdetail_internal("%s",
+							   reasons->len > 0 ? reasons->data : "There is no other member."),
 			errhint("%s", hint));
 }
 

@@ -21,8 +21,11 @@
 
 typedef struct RpAsking RpAsking;
 
-/* Read the key and the other members, into CurrentMemoryContext. Call in a transaction. */
-RpAsking *rp_asking_begin(RpNode *node, bool is_automatic);
+/*
+ * Read the key, and the members to which a node with this dsn connects, into CurrentMemoryContext.
+ * Call in a transaction.
+ */
+RpAsking *rp_asking_begin(RpNode *node, const char *dsn, bool is_automatic);
 
 /* Return the name of the member on which restore_group() was called, or NULL. */
 const char *rp_asking_restored(RpAsking *asking);

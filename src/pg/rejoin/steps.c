@@ -39,6 +39,7 @@
 #include "join/rewind/rewind.h"
 #include "join/worker/join_group.h"
 #include "link/dsn.h"
+#include "link/linkage.h"
 #include "log/changelog.h"
 #include "membership/members.h"
 #include "membership/setup.h"
@@ -205,7 +206,7 @@ asking_begin(const Rejoin *rejoin)
 	transaction_begin();
 	if (rejoin->request.is_automatic && !rp_was_standby(rejoin->node))
 		repetition_refuse(rejoin);
-	asking = rp_asking_begin(rejoin->node, rejoin->request.is_automatic);
+	asking = rp_asking_begin(rejoin->node, rejoin->request.dsn, rejoin->request.is_automatic);
 	transaction_end();
 	return asking;
 }
@@ -341,15 +342,15 @@ node_remember(const Rejoin *rejoin, RpNode *node)
 					rp_arg_text(rejoin->role)};
 
 	ForceSyncCommit();
-	if (rejoin->request.restores)
-		rp_restore_prepare();
-	else
-		rp_former_record(node, rejoin->request.discards, !rejoin->is_restored);
 	(void) rp_catalog_execute("DELETE FROM replp2p.rejoining", SPI_OK_DELETE, NULL, 0);
 	(void) rp_catalog_execute(
 		"INSERT INTO replp2p.rejoining"
 		" SELECT $1, $2, $3, group_name, group_id, false FROM replp2p.local_node",
 		SPI_OK_INSERT, args, lengthof(args));
+	if (rejoin->request.restores)
+		rp_restore_prepare();
+	else
+		rp_former_record(node, rejoin->request.discards, !rejoin->is_restored);
 }
 
 /* Step 2. The node is evicted or replaced by now, so apply need not start again after an error. */
@@ -455,6 +456,12 @@ rp_rejoin_run(const RpRejoinRequest *request)
 				errhint("Call replp2p.join_group(), with copy => 'differences' if it has the "
 						"tables of the group."));
 	}
+	if (request->restores && rp_dsn_is_spoke(rejoin->request.dsn))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("a spoke cannot restore the group"),
+				errhint(
+					"Call replp2p.restore_group() on a hub. Or give it a dsn without the keyword "
+					"hubs, by which the other nodes reach this one."));
 	invite_required(rejoin);
 	if (has_workers(rejoin))
 		need_required(rejoin);

@@ -4,6 +4,8 @@
  */
 #include "postgres.h"
 
+#include "lib/stringinfo.h"
+
 #include "p2p_hubs.h"
 
 #include "link/linkage.h"
@@ -44,13 +46,15 @@ member_dsn(const char *name)
 	return dsn;
 }
 
+/* The members of a restored group come back one after the other. */
 static bool
 was_member(const char *name)
 {
 	RpArg arg = rp_arg_name(name);
 
-	return rp_catalog_run("SELECT FROM replp2p.membership WHERE node_name = $1", SPI_OK_SELECT,
-						  &arg, 1) > 0;
+	return rp_catalog_run("SELECT FROM replp2p.membership WHERE node_name = $1"
+						  " UNION ALL SELECT FROM replp2p.awaited_members WHERE node_name = $1",
+						  SPI_OK_SELECT, &arg, 1) > 0;
 }
 
 static const char *
@@ -86,7 +90,8 @@ rp_hubs_judge(RpNode *node, const char *name, const char *dsn, bool joins)
 			return "A node cannot be its own hub.";
 		if (hub_dsn != NULL && rp_dsn_is_spoke(hub_dsn))
 			return reason("Node \"", hub, "\" is a spoke itself.");
-		if (hub_dsn == NULL && !was_member(hub))
+		/* a restored group has forgotten its former members */
+		if (hub_dsn == NULL && !was_member(hub) && !(joins && was_member(name)))
 			return reason("The group has no node \"", hub, "\".");
 		has_hub |= hub_dsn != NULL && (!joins || strcmp(hub, sponsor) == 0);
 	}
@@ -103,24 +108,42 @@ is_hub_of(const RpNode *node, int hub, int spoke)
 		   rp_members_are_linked(node, hub, spoke);
 }
 
-const char *
-rp_dependent_spoke(RpNode *node, int slot)
+/* Return whether a member is a spoke, and the one in `slot` is its only hub. Needs RpNode.lock. */
+static bool
+is_dependent(const RpNode *node, int spoke, int slot)
 {
-	const char *name = NULL;
+	int nhubs = 0;
+
+	if (node->members[spoke].status != RP_MEMBER_ADMITTED || !node->members[spoke].is_spoke)
+		return false;
+	for (int hub = 0; hub < node->nmembers; hub++)
+		nhubs += is_hub_of(node, hub, spoke);
+	return nhubs == 1 && is_hub_of(node, slot, spoke);
+}
+
+bool
+rp_depends_on(RpNode *node, int slot)
+{
+	bool depends;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	for (int spoke = 0; spoke < node->nmembers && name == NULL; spoke++)
-	{
-		int nhubs = 0;
+	depends = is_dependent(node, RP_SELF, slot);
+	LWLockRelease(&node->lock);
+	return depends;
+}
 
-		if (node->members[spoke].status != RP_MEMBER_ADMITTED || !node->members[spoke].is_spoke ||
-			!is_hub_of(node, slot, spoke))
-			continue;
-		for (int hub = 0; hub < node->nmembers; hub++)
-			nhubs += is_hub_of(node, hub, spoke);
-		if (nhubs == 1)
-			name = pstrdup(node->members[spoke].name);
+const char *
+rp_dependent_spokes(RpNode *node, int slot)
+{
+	StringInfo names = makeStringInfo();
+	int n = 0;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	for (int spoke = 0; spoke < node->nmembers; spoke++)
+	{
+		if (is_dependent(node, spoke, slot))
+			appendStringInfo(names, "%s\"%s\"", n++ > 0 ? ", " : "", node->members[spoke].name);
 	}
 	LWLockRelease(&node->lock);
-	return name;
+	return n == 0 ? NULL : psprintf("%s %s", n == 1 ? "node" : "nodes", names->data);
 }

@@ -19,8 +19,26 @@
 #include "node/names.h"
 #include "node/shmem.h"
 #include "placement/places.h"
+#include "spokes/rules.h"
 
 PG_FUNCTION_INFO_V1(rp_evict_node);
+
+/*
+ * Warn if a member is the only hub of a spoke. ERROR on such a spoke, since its eviction would
+ * reach nobody.
+ */
+static void
+last_hub_check(RpNode *node, int slot, const char *name)
+{
+	const char *spokes = rp_dependent_spokes(node, slot);
+
+	if (spokes != NULL)
+		ereport(rp_depends_on(node, slot) ? ERROR : WARNING, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("node \"%s\" is the only hub of %s", name, spokes),
+				errdetail("A spoke learns of the eviction, and of a new node of that name, only "
+						  "from another hub."),
+				errhint(RP_OTHER_HUB_HINT));
+}
 
 /* Begin the row that evicts a member; ERROR unless the name means another member. */
 static void
@@ -33,6 +51,7 @@ victim_find(RpNode *node, const char *name, RpMembershipRow *row)
 				errmsg("\"%s\" is this node itself", name),
 				errhint("To remove this node from its group, call replp2p.leave_group()."));
 	rp_majority_without_required(node, slot);
+	last_hub_check(node, slot, name);
 	LWLockAcquire(&node->lock, LW_SHARED);
 	rp_membership_row_begin(row, RP_MEMBERSHIP_EVICT, &node->members[slot]);
 	LWLockRelease(&node->lock);

@@ -96,12 +96,11 @@ self_describe(const RpIdentity *me, const char *name, const char *dsn, RpMembers
 static void
 dependent_absent_required(RpNode *node)
 {
-	const char *spoke = rp_dependent_spoke(node, RP_SELF);
+	const char *spokes = rp_dependent_spokes(node, RP_SELF);
 
-	if (spoke != NULL)
+	if (spokes != NULL)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
-				errmsg("this node is the only hub of node \"%s\"", spoke),
-				errhint("First give that spoke another hub: call replp2p.set_node_dsn() there."));
+				errmsg("this node is the only hub of %s", spokes), errhint(RP_OTHER_HUB_HINT));
 }
 
 /* SQL: create_group(node_name name, dsn text, group_name name) -> text, the node's id. */
@@ -600,6 +599,21 @@ contacts_required(RpNode *node)
 				errhint("Start that member first. See replp2p.health()."));
 }
 
+/* ERROR unless this node could join again by one of the other members. */
+static void
+sponsor_required(void)
+{
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	if (strcmp(rp_possible_sponsors(), "{}") == 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot prepare an upgrade, because this node could not join again"),
+				errdetail("No node joins by a spoke or a relay, and a spoke joins only by a hub."),
+				errhint("First add a hub with tables."));
+	rp_catalog_close(&catalog);
+}
+
 /*
  * SQL: prepare_upgrade(): leave the group in order, and keep what rejoin() needs. The database
  * refuses writes until it has joined again. It keeps its replicas of placed tables.
@@ -621,9 +635,13 @@ rp_prepare_upgrade(PG_FUNCTION_ARGS)
 	contacts_required(node);
 	rp_majority_without_required(node, RP_SELF);
 	joiner_absent_required(node);
+	dependent_absent_required(node);
 	/* the last node with tables comes back by restore_group() */
-	if (rp_catalog_execute("SELECT FROM " RP_POSSIBLE_SPONSORS, SPI_OK_SELECT, NULL, 0) == 0)
+	if (!rp_node_is_spoke(node) &&
+		rp_catalog_execute("SELECT FROM " RP_OTHERS_WITH_TABLES, SPI_OK_SELECT, NULL, 0) == 0)
 		rp_restore_prepare();
+	else
+		sponsor_required();
 	(void) rp_catalog_execute("INSERT INTO replp2p.rejoining"
 							  " SELECT n.node_name, n.dsn, role, group_name, group_id, true"
 							  " FROM replp2p.local_node n JOIN replp2p.members ON slot = 0",

@@ -40,6 +40,7 @@
 #include "join/worker/fit.h"
 #include "join/worker/same_relations.h"
 #include "link/dsn.h"
+#include "link/linkage.h"
 #include "membership/adopted_roles.h"
 #include "node/identity.h"
 #include "node/lifecycle/prerequisites.h"
@@ -163,6 +164,9 @@ static void
 dsn_examine(Preflight *p)
 {
 	rp_dsn_probe(p->dsn, &p->probe);
+	/* no node joins by a spoke, so such a dsn is meant for this database */
+	if (p->probe.fault == RP_DSN_FINE && !p->probe.here && rp_dsn_is_spoke(p->dsn))
+		p->probe.fault = RP_DSN_ELSEWHERE;
 	if (p->is_node)
 		return;
 	rp_dsn_judge_sponsor(&p->probe);

@@ -13,9 +13,12 @@
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "replication/origin.h"
+#include "utils/builtins.h"
+#include "utils/json.h"
 
 #include "p2p_vector.h"
 
+#include "link/linkage.h"
 #include "node/local_node.h"
 #include "membership/applied_vector.h"
 #include "node/names.h"
@@ -127,6 +130,31 @@ rp_former_was_displaced(Oid relid, RpKeyHash key)
 			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
+/* A node can join again with other hubs than it had. */
+const char *
+rp_possible_sponsors(void)
+{
+	StringInfo json = makeStringInfo();
+	uint64 n = rp_catalog_run(
+		"SELECT encode(node_id, 'hex'), node_name::text, dsn, coalesce("
+		"(SELECT dsn FROM replp2p.rejoining), (SELECT dsn FROM replp2p.local_node), '')"
+		" FROM " RP_OTHERS_WITH_TABLES,
+		SPI_OK_SELECT, NULL, 0);
+
+	for (uint64 i = 0; i < n; i++)
+	{
+		const char *dsn = TextDatumGetCString(rp_column(i, 3));
+
+		if (!rp_linkage_is_direct(TextDatumGetCString(rp_column(i, 4)),
+								  TextDatumGetCString(rp_column(i, 2)), dsn))
+			continue;
+		appendStringInfo(json, "%s\"%s\":", json->len > 0 ? "," : "",
+						 TextDatumGetCString(rp_column(i, 1)));
+		escape_json(json, dsn);
+	}
+	return psprintf("{%s}", json->data);
+}
+
 static void
 row_insert(RpNode *node, bool discards, bool is_known)
 {
@@ -138,7 +166,8 @@ row_insert(RpNode *node, bool discards, bool is_known)
 					applied_encode(),
 					{0},
 					{0},
-					rp_arg_text(psprintf(RP_ORIGIN_PREFIX "%u_", MyDatabaseId))};
+					rp_arg_text(psprintf(RP_ORIGIN_PREFIX "%u_", MyDatabaseId)),
+					{0}};
 
 	/* with another key, the files are those of another member */
 	if (node != NULL && rp_node_status(node) != RP_NODE_NONE &&
@@ -148,6 +177,7 @@ row_insert(RpNode *node, bool discards, bool is_known)
 	}
 	args[3] = rp_arg_bytes(versions->data, versions->len);
 	args[4] = rp_arg_int8(is_captured && versions->len < MAX_VERSIONS_SIZE ? (int64) next_xid : 0);
+	args[6] = rp_arg_text(rp_possible_sponsors());
 	(void) rp_catalog_run("DELETE FROM replp2p.former_node", SPI_OK_DELETE, NULL, 0);
 	(void) rp_catalog_run(
 		"INSERT INTO replp2p.former_node SELECT node_id, epoch, (SELECT count(*)"
@@ -157,8 +187,7 @@ row_insert(RpNode *node, bool discards, bool is_known)
 		" ARRAY(" RP_UNCLEAR_TABLES "), ARRAY(TABLE replp2p.included_tables),"
 		" ARRAY(SELECT oidsend(relation) || key_hash FROM replp2p.displaced_rows),"
 		" ARRAY(SELECT DISTINCT relation FROM replp2p.table_handlers),"
-		" (SELECT coalesce(jsonb_object_agg(encode(node_id, 'hex'), dsn), '{}') "
-		"FROM " RP_POSSIBLE_SPONSORS ") FROM replp2p.local_node n",
+		" $7::jsonb FROM replp2p.local_node n",
 		SPI_OK_INSERT, args, lengthof(args));
 }
 
@@ -250,7 +279,7 @@ List *
 rp_former_sponsors(const P2pId *lost)
 {
 	MemoryContext caller = CurrentMemoryContext;
-	RpArg arg = rp_arg_bytes(lost, P2P_ID_SIZE);
+	RpArg args[] = {rp_arg_bytes(lost, P2P_ID_SIZE), {0}};
 	List *sponsors = NIL;
 	RpCatalog catalog;
 	uint64 n;
@@ -259,11 +288,12 @@ rp_former_sponsors(const P2pId *lost)
 		return NIL; /* a sponsor can run anything as a superuser here */
 	StartTransactionCommand();
 	rp_catalog_open(&catalog);
+	args[1] = rp_arg_text(rp_possible_sponsors());
 	n = rp_catalog_run(
-		"SELECT * FROM (SELECT node_id, dsn FROM " RP_POSSIBLE_SPONSORS
-		" UNION SELECT decode(key, 'hex'), value"
-		" FROM replp2p.former_node, jsonb_each_text(sponsors)) s WHERE node_id <> $1",
-		SPI_OK_SELECT, &arg, 1);
+		"SELECT DISTINCT decode(key, 'hex'), value"
+		" FROM (SELECT $2::jsonb UNION ALL SELECT sponsors FROM replp2p.former_node) s (sponsors),"
+		" jsonb_each_text(sponsors) WHERE decode(key, 'hex') <> $1",
+		SPI_OK_SELECT, args, lengthof(args));
 	MemoryContextSwitchTo(caller);
 	for (uint64 i = 0; i < n; i++)
 	{

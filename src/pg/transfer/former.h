@@ -59,7 +59,7 @@ bool rp_former_was_displaced(Oid relid, RpKeyHash key);
 #define RP_LAGGING_TIMEOUT_US (2 * USECS_PER_MINUTE)
 
 /* SQL, after FROM: the other members that have tables. */
-#define RP_POSSIBLE_SPONSORS \
+#define RP_OTHERS_WITH_TABLES \
 	"replp2p.members WHERE slot > 0 AND status = 'admitted' AND role <> 'relay'"
 
 /* A member from which this database can copy. */
@@ -69,6 +69,11 @@ typedef struct RpSponsor
 	char dsn[P2P_DSN_SIZE];
 } RpSponsor;
 
+/*
+ * Return the members by which this database could join, as a JSON object of ids and dsns. They have
+ * tables, and this node connects to them. Needs an open catalog.
+ */
+const char *rp_possible_sponsors(void);
 /*
  * Return the members that can replace a lost sponsor, as a list of RpSponsor *. It is empty unless
  * this database has been a member. Call outside of a transaction.

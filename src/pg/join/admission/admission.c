@@ -39,6 +39,7 @@
 #include "join/admission/admission.h"
 #include "join/admission/successor.h"
 #include "link/dsn.h"
+#include "link/linkage.h"
 #include "link/session.h"
 #include "membership/members.h"
 #include "membership/membership.h"
@@ -232,6 +233,10 @@ request_judge(Request *request)
 	refusal = invite_judge(request);
 	if (refusal.code != 0)
 		return refusal;
+	/* the invite is older than the choice of hubs, or was inherited */
+	if (rp_node_is_spoke(request->node))
+		return (Refusal) {request->admitted ? P2P_ERROR_NOT_READY : P2P_ERROR_INVITE_INVALID,
+						  "the sponsor has become a spoke"};
 	if (pg_char_to_encoding(join->encoding) != GetDatabaseEncoding())
 		return (Refusal) {P2P_ERROR_INCOMPATIBLE, "the databases have different encodings"};
 	if (RP_MAJOR_OF(join->server_version) < RP_MAJOR_OF(RP_SERVER_VERSION))

@@ -7,6 +7,10 @@
  * cannot both get a majority. Then one member evicts the node, and stores the hash of an invite
  * that the database has created. So it has its invite even if the answer is lost.
  *
+ * In a group with spokes, the database cannot ask all members. A majority of those that it asks can
+ * be a small part of the group. So without an operator, a member says yes only if it hears a
+ * majority of all.
+ *
  * The eviction also contains that hash. If the sponsor is evicted before the invite is used, its
  * heir accepts the invite. There is only one heir, and it has all transactions of the sponsor
  * (core/p2p_numbers.c). So the invite still admits only once.
@@ -22,6 +26,7 @@
 
 #include "join/admission/invites.h"
 #include "join/admission/successor.h"
+#include "link/linkage.h"
 #include "link/session.h"
 #include "membership/clones.h"
 #include "membership/evict.h"
@@ -183,11 +188,24 @@ place_promise(RpNode *node, int slot, const P2pRejoin *request)
 	return refusal;
 }
 
+static bool
+group_has_spokes(RpNode *node)
+{
+	bool has = false;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	for (int slot = 0; slot < node->nmembers; slot++)
+		has |= node->members[slot].status == RP_MEMBER_ADMITTED && node->members[slot].is_spoke;
+	LWLockRelease(&node->lock);
+	return has;
+}
+
 /* Decide about a request. *slot is set to the member that must be evicted, or to -1. */
 static Refusal
 request_judge(RpNode *node, const uint8 *key, const P2pRejoin *request, int *slot)
 {
 	Line line = line_find(key);
+	Refusal refusal;
 
 	*slot = line.slot;
 	if (rp_member_is_awaited(key))
@@ -199,7 +217,12 @@ request_judge(RpNode *node, const uint8 *key, const P2pRejoin *request, int *slo
 		return (Refusal) {P2P_ERROR_EVICTED, "you were evicted from the group"};
 	if (request->is_automatic && (line.length > 1 || line.slot < 0))
 		return (Refusal) {P2P_ERROR_NAME_TAKEN, "another server has taken the place of this node"};
-	return line.slot >= 0 ? place_promise(node, line.slot, request) : (Refusal) {0};
+	refusal = line.slot >= 0 ? place_promise(node, line.slot, request) : (Refusal) {0};
+	if (refusal.code == 0 && request->is_automatic && group_has_spokes(node) &&
+		!rp_majority_misses(node, line.slot))
+		return (Refusal) {P2P_ERROR_NOT_READY,
+						  "this node does not hear a majority of the other members"};
+	return refusal;
 }
 
 /* Return why this node cannot be a sponsor. The member could not join after its eviction. */
@@ -210,7 +233,9 @@ sponsor_judge(RpNode *node)
 
 	if (rp_node_faults(node) != 0 || rp_must_hide_tables(node, rp_election(node)))
 		return (Refusal) {P2P_ERROR_LOST, "this node has lost its state, too"};
-	failure = rp_node_is_relay(node) ? "a relay has no tables to copy" : rp_dump_check();
+	failure = rp_node_is_relay(node)   ? "a relay has no tables to copy"
+			  : rp_node_is_spoke(node) ? "a spoke cannot sponsor a join"
+									   : rp_dump_check();
 	return (Refusal) {failure != NULL ? P2P_ERROR_NOT_READY : 0, failure};
 }
 
