@@ -256,7 +256,7 @@ endif
 
 # The program. PGXS cannot build a PROGRAM beside a MODULE_big.
 all: $(CLI)
-$(CLI): $(CLI_OBJS) src/core/p2p_version.o
+$(CLI): $(CLI_OBJS) src/core/p2p_hubs.o src/core/p2p_version.o
 	$(CC) $(CFLAGS) -pthread $^ -L$(pkglibdir) $(LDFLAGS) $(LDFLAGS_EX) \
 		-lpgfeutils -lpgcommon -lpgport -lpq -lmicrohttpd -lsodium -lm -o $@
 src/cli/files.o: $(wildcard $(TOP)src/cli/queries/* $(TOP)src/cli/console/*)

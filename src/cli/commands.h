@@ -9,7 +9,7 @@
 typedef struct Options
 {
 	const char *dbname, *host, *port, *username;
-	const char *name, *via, *peer_dsn, *role, *copy;
+	const char *name, *via, *peer_dsn, *hubs, *role, *copy;
 	const char *table, *from, *listen;
 	const char *token_file, *tls_cert, *tls_key, *conflicts_as;
 	const char *argument;

@@ -17,6 +17,7 @@
 #include "output.h"
 #include "peers.h"
 #include "settings.h"
+#include "spokes.h"
 
 #define LOOK_US 20000
 #define MAX_LOOKS 500
@@ -87,6 +88,7 @@ static const char note_sql[] =
 #define NEEDS_RESTART "needs a restart"
 #define NOT_RELOADED "the server has not reloaded its files"
 #define REFUSED "refused"
+#define SPOKE "is a spoke"
 
 /* The change of a setting on all members. */
 typedef struct Change
@@ -131,6 +133,7 @@ config_show(Session *node, const char *name)
 	int n = member_sessions_count(members);
 	Survey survey = {members, name, pg_malloc0(n * sizeof(char *))};
 	StringInfo all = makeStringInfo();
+	const char *spokes = spokes_list(node);
 	int status = EXIT_SUCCESS;
 	const char *settings;
 
@@ -143,18 +146,21 @@ config_show(Session *node, const char *name)
 		const char *values = survey.values[member - members];
 
 		appendStringInfo(all, ",%s", values != NULL ? values : "[]");
-		if (member->session != NULL)
+		if (member->session != NULL || dsn_is_spoke(member->dsn))
 			continue;
 		pg_log_warning("node \"%s\" was not reached", member->name);
 		status = EXIT_ACTION;
 	}
+	if (spokes != NULL)
+		pg_log_info("to see their settings, run this command on these spokes: %s", spokes);
 	settings = sql_value(node, config_sql, ARGS(psprintf("%s]", all->data)));
 	if (options.json)
 	{
 		puts(settings);
 		return status;
 	}
-	table_print(sql_rows(node, table_sql, ARGS(settings, status == EXIT_SUCCESS ? "t" : "f")),
+	table_print(sql_rows(node, table_sql,
+						 ARGS(settings, status == EXIT_SUCCESS && spokes == NULL ? "t" : "f")),
 				false);
 	if (strstr(settings, "\"differs\": true") != NULL)
 		puts("* differs between nodes");
@@ -260,7 +266,7 @@ member_change(Change *change, int i)
 	PGresult *result;
 
 	if (session == NULL)
-		return "not reached";
+		return dsn_is_spoke(change->members[i].dsn) ? SPOKE : "not reached";
 	if (sql_is_printed(session, change->command))
 		return reload_await(session, change->name);
 	undo =
@@ -306,7 +312,7 @@ restart_warn(const char *name)
 static int
 config_change(Session *node, const char *name, const char *value)
 {
-	int n, stored = 0, in_effect = 0, untried = 0;
+	int n, stored = 0, in_effect = 0, untried = 0, spokes = 0;
 	Change change = change_prepare(node, name, value, &n);
 	const char *states = "[]";
 
@@ -317,6 +323,7 @@ config_change(Session *node, const char *name, const char *value)
 
 		stored += change.undo[i] != NULL;
 		in_effect += strcmp(state, IN_EFFECT) == 0;
+		spokes += strcmp(state, SPOKE) == 0;
 		untried += strcmp(state, NEEDS_RESTART) == 0;
 		states = sql_value(
 			node,
@@ -332,7 +339,9 @@ config_change(Session *node, const char *name, const char *value)
 		puts(states);
 	if (untried > 0 || strncmp(change.name, "ssl", strlen("ssl")) == 0)
 		restart_warn(change.name);
-	if (stored < n)
+	if (spokes > 0)
+		pg_log_info("also run this command on these spokes: %s", spokes_list(node));
+	if (stored + spokes < n)
 		pg_log_info("some nodes lack the change, so run this command again later");
 	return in_effect == n ? EXIT_SUCCESS : EXIT_ACTION;
 }

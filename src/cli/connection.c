@@ -7,6 +7,8 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include "p2p_hubs.h"
+
 #include "connection.h"
 
 /* The status of a result that stands for POOLER_MESSAGE. No query has it. */
@@ -44,15 +46,33 @@ dsn_append(StringInfo dsn, const char *keyword, const char *value)
 	appendStringInfoString(dsn, quote);
 }
 
+/* Parse a dsn, and take out the keyword that libpq does not know. */
+static PQconninfoOption *
+dsn_parse(const char *dsn, P2pSplitDsn *split)
+{
+	return PQconninfoParse(p2p_dsn_split(dsn, split) && split->is_spoke ? split->conninfo : dsn,
+						   NULL);
+}
+
+bool
+dsn_is_spoke(const char *dsn)
+{
+	P2pSplitDsn split;
+
+	return p2p_dsn_split(dsn, &split) && split.is_spoke;
+}
+
 bool
 dsn_append_all(StringInfo dsn, const char *other)
 {
-	PQconninfoOption *parts = PQconninfoParse(other, NULL);
+	P2pSplitDsn split;
+	PQconninfoOption *parts = dsn_parse(other, &split);
 
 	if (parts == NULL)
 		return false;
 	for (const PQconninfoOption *part = parts; part->keyword != NULL; part++)
 		dsn_append(dsn, part->keyword, part->val);
+	dsn_append(dsn, "hubs", split.is_spoke ? split.hubs : NULL);
 	PQconninfoFree(parts);
 	return true;
 }
@@ -60,8 +80,9 @@ dsn_append_all(StringInfo dsn, const char *other)
 char *
 dsn_value(const char *dsn, const char *keyword)
 {
-	PQconninfoOption *parts = PQconninfoParse(dsn, NULL);
-	char *value = NULL;
+	P2pSplitDsn split;
+	PQconninfoOption *parts = dsn_parse(dsn, &split);
+	char *value = split.is_spoke && strcmp(keyword, "hubs") == 0 ? pg_strdup(split.hubs) : NULL;
 
 	for (const PQconninfoOption *part = parts; part != NULL && part->keyword != NULL; part++)
 	{
@@ -90,9 +111,12 @@ char *
 dsn_for_member(const char *own, const char *member)
 {
 	static const char *const address[] = {"host", "hostaddr", "port", "dbname"};
-	char *sslmode = dsn_value(member, "sslmode");
+	char *sslmode;
 	StringInfoData dsn;
 
+	if (dsn_is_spoke(member))
+		return NULL;
+	sslmode = dsn_value(member, "sslmode");
 	initStringInfo(&dsn);
 	/* the user's own choice counts before that of the group */
 	if (getenv("PGSSLMODE") == NULL && getenv("PGSERVICE") == NULL &&

@@ -25,7 +25,11 @@ void dsn_append(StringInfo dsn, const char *keyword, const char *value);
 bool dsn_append_all(StringInfo dsn, const char *other);
 /* Return the value of a keyword, malloc'd; or NULL. */
 char *dsn_value(const char *dsn, const char *keyword);
-/* Return a malloc'd dsn with the credentials of `own`, and the address that a member has for peers.
+/* Return whether a dsn has the keyword "hubs", which the functions above know, too. */
+bool dsn_is_spoke(const char *dsn);
+/*
+ * Return a malloc'd dsn with the credentials of `own`, and the address that a member has for peers.
+ * Returns NULL for a spoke, which has no address.
  */
 char *dsn_for_member(const char *own, const char *member);
 

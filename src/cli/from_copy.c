@@ -18,6 +18,7 @@
 #include "peers.h"
 #include "removed_rows.h"
 #include "settings.h"
+#include "spokes.h"
 
 #define LOOK_US 100000
 #define MAX_LOOKS 100
@@ -288,7 +289,7 @@ copy_adopt(Session *node, Session *via)
 			removed_rows_print(node, via);
 		confirmation_require("Continue?");
 	}
-	if (copy.source != NULL)
+	if (copy.source != NULL && member_is_direct(dsn, node_require(copy.source), copy.source_dsn))
 		via = copy.source;
 	unguarded_rows_distrust(node);
 	settings_require(node, via, dsn);

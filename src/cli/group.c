@@ -5,6 +5,7 @@
  * The first active node that answers is the guide. Its list of members and its findings count. A
  * node that reaches a majority is preferred, because one that is cut off takes all others for dead.
  * The program connects to each member at the address that the group has, with the user's login.
+ * Spokes are shown as the guide sees them. If the option -d names a spoke, only its hubs are asked.
  * A file in the user's cache keeps these addresses, for a run in which the first node is down.
  */
 #include "postgres_fe.h"
@@ -21,6 +22,7 @@
 #include "group.h"
 #include "output.h"
 #include "session.h"
+#include "spokes.h"
 
 /* The option -d, and the members. */
 #define MAX_CONTACTS (1 + 128)
@@ -31,7 +33,8 @@ enum
 	REPORT_DSN,
 	REPORT_JSON,
 	REPORT_IS_SOUND,
-	REPORT_HAS_MAJORITY
+	REPORT_HAS_MAJORITY,
+	REPORT_NAME
 };
 
 typedef struct Contact
@@ -181,7 +184,9 @@ contact_rank(const Contact *contact)
 		return 0;
 	if (PQgetvalue(contact->report, 0, REPORT_IS_SOUND)[0] != 't')
 		return 1;
-	return PQgetvalue(contact->report, 0, REPORT_HAS_MAJORITY)[0] == 't' ? 3 : 2;
+	if (PQgetvalue(contact->report, 0, REPORT_HAS_MAJORITY)[0] != 't')
+		return 2;
+	return dsn_is_spoke(PQgetvalue(contact->report, 0, REPORT_DSN)) ? 3 : 4;
 }
 
 /* Ask the contacts that have not been asked, each in a thread. Then choose the guide. */
@@ -197,13 +202,24 @@ contacts_ask(Group *group)
 	}
 }
 
+/* Return whether the program connects to the member in a row of a report. */
 static bool
-is_listed(const PGresult *report, const char *address)
+is_asked(const Group *group, const PGresult *report, int row)
+{
+	const PGresult *own = group->contacts[0].report;
+
+	return member_is_direct(PQntuples(own) > 0 ? PQgetvalue(own, 0, REPORT_DSN) : "",
+							PQgetvalue(report, row, REPORT_NAME),
+							PQgetvalue(report, row, REPORT_DSN));
+}
+
+static bool
+is_listed(const Group *group, const PGresult *report, const char *address)
 {
 	for (int i = 0; i < PQntuples(report); i++)
 	{
 		if (strcmp(PQgetvalue(report, i, REPORT_DSN), address) == 0)
-			return true;
+			return is_asked(group, report, i);
 	}
 	return false;
 }
@@ -220,7 +236,7 @@ contacts_update(Group *group)
 	{
 		Contact *contact = &group->contacts[i];
 
-		if (contact->report == list || is_listed(list, contact->address))
+		if (contact->report == list || is_listed(group, list, contact->address))
 		{
 			group->contacts[kept++] = *contact;
 			continue;
@@ -232,24 +248,50 @@ contacts_update(Group *group)
 	}
 	group->n = kept;
 	for (int i = 0; i < PQntuples(list); i++)
-		contact_add(group, PQgetvalue(list, i, REPORT_DSN));
+	{
+		if (is_asked(group, list, i))
+			contact_add(group, PQgetvalue(list, i, REPORT_DSN));
+	}
 	if (group->cache != NULL && (kept != before || kept != group->n))
 		cache_write(group);
 }
 
 /* Append an element to a text[] that lacks its closing brace. */
 static void
-element_append(StringInfo array, const char *text)
+element_append(StringInfo array, const char *text, bool only_ascii)
 {
 	appendStringInfoString(array, array->len > 1 ? ",\"" : "\"");
 	for (; *text != '\0'; text++)
 	{
 		if (*text == '"' || *text == '\\')
 			appendStringInfoChar(array, '\\');
-		/* an error during the login can be in any encoding */
-		appendStringInfoChar(array, IS_HIGHBIT_SET(*text) ? '?' : *text);
+		appendStringInfoChar(array, only_ascii && IS_HIGHBIT_SET(*text) ? '?' : *text);
 	}
 	appendStringInfoChar(array, '"');
+}
+
+/* Return a malloc'd text[] of the members that are not asked: for each its dsn, and its hubs. */
+static char *
+unasked_list(const Group *group)
+{
+	const PGresult *list = group->guide->report;
+	StringInfoData array;
+
+	initStringInfo(&array);
+	appendStringInfoChar(&array, '{');
+	for (int i = 0; i < PQntuples(list); i++)
+	{
+		char *hubs = dsn_value(PQgetvalue(list, i, REPORT_DSN), "hubs");
+
+		if (!is_asked(group, list, i))
+		{
+			element_append(&array, PQgetvalue(list, i, REPORT_DSN), false);
+			element_append(&array, hubs != NULL ? hubs : "", false);
+		}
+		free(hubs);
+	}
+	appendStringInfoChar(&array, '}');
+	return array.data;
 }
 
 /* Let the guide combine all answers. */
@@ -258,6 +300,7 @@ summary_make(Group *group, const char *previous)
 {
 	StringInfoData reports;
 	StringInfoData errors;
+	char *unasked = unasked_list(group);
 	PGresult *summary;
 
 	initStringInfo(&reports);
@@ -272,14 +315,16 @@ summary_make(Group *group, const char *previous)
 			appendStringInfo(&reports, ",%s", PQgetvalue(contact->report, 0, REPORT_JSON));
 		else if (contact->address != NULL && !result_is_ok(contact->report))
 		{
-			element_append(&errors, contact->address);
-			element_append(&errors, result_message(contact->report));
+			element_append(&errors, contact->address, false);
+			/* an error during the login can be in any encoding */
+			element_append(&errors, result_message(contact->report), true);
 		}
 	}
 	appendStringInfoChar(&reports, ']');
 	appendStringInfoChar(&errors, '}');
-	summary =
-		reader_query(&group->guide->reader, summary_sql, ARGS(reports.data, errors.data, previous));
+	summary = reader_query(&group->guide->reader, summary_sql,
+						   ARGS(reports.data, errors.data, previous, unasked));
+	free(unasked);
 	free(reports.data);
 	free(errors.data);
 	return summary;

@@ -196,7 +196,16 @@ int
 command_verify(void)
 {
 	Session *node = node_open();
+	const char *unlinked =
+		sql_list(node,
+				 "SELECT node_name FROM replp2p.stat_members"
+				 " WHERE NOT self AND role <> 'relay' AND state NOT IN ('left', 'evicted')"
+				 " EXCEPT SELECT node_name FROM replp2p.stat_links",
+				 NO_ARGS);
 
+	if (unlinked != NULL)
+		pg_log_info("a spoke is compared only with its hubs, so these nodes are left out: %s",
+					text_clean(unlinked));
 	if (!differences_print(node, psprintf("SELECT * FROM replp2p.verify(%s)", table_literal(node))))
 		return EXIT_SUCCESS;
 	pg_log_warning("the nodes are not equal");

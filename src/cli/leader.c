@@ -89,6 +89,9 @@ servers_open(Session *node, const char *name)
 	for (const MemberSession *member = member_sessions_of(node, members, false);
 		 member->name != NULL; member++)
 	{
+		/* a spoke neither votes nor leads */
+		if (dsn_is_spoke(member->dsn) && (name != NULL || member->session == NULL))
+			continue;
 		if (member->session != NULL)
 			servers[n++].session = member->session;
 		else

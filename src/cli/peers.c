@@ -22,11 +22,15 @@ peer_dsn_override(const char *dsn)
 {
 	StringInfo both = makeStringInfo();
 	StringInfo merged = makeStringInfo();
+	bool is_valid;
 
-	if (options.peer_dsn == NULL)
+	if (options.peer_dsn == NULL && options.hubs == NULL)
 		return pg_strdup(dsn);
-	if (!dsn_append_all(both, dsn) || !dsn_append_all(both, options.peer_dsn) ||
-		!dsn_append_all(merged, both->data) || dsn_value(merged->data, "password") != NULL)
+	is_valid = dsn_append_all(both, dsn) &&
+			   (options.peer_dsn == NULL || dsn_append_all(both, options.peer_dsn));
+	dsn_append(both, "hubs", options.hubs);
+	if (!is_valid || !dsn_append_all(merged, both->data) ||
+		dsn_value(merged->data, "password") != NULL)
 		fail("Write it like \"host=berlin.example port=5432\", without a password.",
 			 "invalid value of --peer-dsn");
 	return merged->data;
@@ -53,6 +57,22 @@ local_host(Session *node)
 	return name;
 }
 
+/* Return a host by which a spoke reaches its own server. */
+static const char *
+spoke_host(Session *node)
+{
+	const char *host = sql_value(
+		node,
+		"SELECT trim(host) FROM string_to_table(current_setting('listen_addresses'), ',') host"
+		" ORDER BY trim(host) !~ '^(localhost$|127[.]|::1$|[*0.:]+$)' LIMIT 1",
+		NO_ARGS);
+
+	if (host == NULL)
+		fail("Set listen_addresses to localhost, and restart it. A spoke connects to itself.",
+			 "the server does not accept TCP connections");
+	return strspn(host, "*0.:") < strlen(host) ? host : "localhost";
+}
+
 char *
 peer_dsn_choose(Session *node, const char *role)
 {
@@ -62,6 +82,12 @@ peer_dsn_choose(Session *node, const char *role)
 	const char *ports = has_several ? dsn_value(node->dsn, "port") : NULL;
 	StringInfo dsn = makeStringInfo();
 
+	/* the user can have come through a tunnel */
+	if (dsn_is_spoke(peer_dsn_override("")))
+	{
+		host = spoke_host(node);
+		ports = sql_value(node, "SHOW port", NO_ARGS);
+	}
 	dsn_append(dsn, "host", host[0] == '/' || host[0] == '@' ? local_host(node) : host);
 	dsn_append(dsn, "port", ports != NULL ? ports : PQport(node->conn));
 	dsn_append(dsn, "dbname", sql_value(node, "SELECT current_database()", NO_ARGS));
@@ -193,9 +219,10 @@ line_foresee(const End *end, const char *purpose)
 
 	if (session_is_open(end->session))
 		line =
-			sql_value(end->session, psprintf("SELECT line FROM (%s) l WHERE purpose = $4", hba_sql),
+			sql_value(end->session, psprintf("SELECT line FROM (%s) l WHERE purpose = $5", hba_sql),
 					  ARGS(dsn_value(end->dsn, "user"), dsn_value(end->dsn, "host"),
-						   dsn_value(end->dsn, "sslmode"), purpose));
+						   dsn_value(end->dsn, "sslmode"),
+						   dsn_is_spoke(end->dsn) ? "true" : "false", purpose));
 	if (line != NULL && strstr(end->lines->data, line) == NULL)
 		appendStringInfoString(end->lines, line);
 	return line != NULL;
@@ -286,17 +313,21 @@ access_print(Session *node, const char *dsn)
 					sql_value(node, "SHOW config_file", NO_ARGS), host);
 }
 
-/* Try all connections of a new node, and print the lines that pg_hba.conf lacks. */
+/*
+ * Try all connections of a new node, and print the lines that pg_hba.conf lacks. A spoke only
+ * connects to its hubs, and nobody to it.
+ */
 static bool
 peers_can_connect(Session *node, Session *via, const char *dsn)
 {
 	End self = {node, options.name, dsn, makeStringInfo()};
-	const PGresult *members = via == NULL
-								  ? NULL
-								  : sql_rows(via,
-											 "SELECT node_name, dsn, self FROM replp2p.stat_members"
-											 " WHERE state = 'active' ORDER BY 1",
-											 NO_ARGS);
+	const PGresult *members =
+		via == NULL ? NULL
+					: sql_rows(via,
+							   "SELECT node_name, dsn, self FROM replp2p.stat_members"
+							   " WHERE state = 'active' AND ($1::text IS NULL OR node_name IN"
+							   "  (SELECT trim(string_to_table($1, ',')))) ORDER BY 1",
+							   ARGS(dsn_value(dsn, "hubs")));
 	Session **sessions = members_try(via, members, false);
 	bool can_connect = true;
 
@@ -308,12 +339,14 @@ peers_can_connect(Session *node, Session *via, const char *dsn)
 					  makeStringInfo()};
 		bool is_via = PQgetvalue(members, i, 2)[0] == 't';
 
+		if (dsn_is_spoke(member.dsn))
+			continue;
 		if (is_via)
 			dump_try(&member);
 		link_try(&self, &member, is_via);
-		if (session_is_open(member.session))
+		if (!dsn_is_spoke(dsn) && session_is_open(member.session))
 			link_try(&member, &self, is_via);
-		else
+		else if (!dsn_is_spoke(dsn))
 			pg_log_warning("could not log in to node \"%s\", to check that it reaches the new node",
 						   text_clean(member.name));
 		can_connect &= lines_print(&member);

@@ -17,7 +17,7 @@
 
 /* Return the dsn by which peers reach a database, as this role unless --peer-dsn names another. */
 char *peer_dsn_choose(Session *node, const char *role);
-/* Return a dsn with the keywords of --peer-dsn in place of its own. */
+/* Return a dsn with the keywords of --peer-dsn and --hubs in place of its own. */
 char *peer_dsn_override(const char *dsn);
 /* Return a random password. */
 const char *peer_password_make(Session *node);

@@ -13,15 +13,29 @@
 #include "peers.h"
 #include "removed_rows.h"
 #include "setup.h"
+#include "spokes.h"
 
-/* Return the dsns of the other members that the node remembers. Relays come last. */
-static const PGresult *
+/*
+ * Return the dsns of the members that the node remembers, and to which it connects. Relays come
+ * last. NULL ends the array.
+ */
+static const char **
 others_read(Session *node)
 {
-	return sql_rows(node,
-					"SELECT dsn FROM replp2p.members WHERE slot <> 0 AND status = 'admitted'"
-					" ORDER BY role = 'relay', slot",
-					NO_ARGS);
+	const PGresult *rows =
+		sql_rows(node,
+				 "SELECT n.dsn, m.node_name, m.dsn FROM replp2p.members m, replp2p.local_node n"
+				 " WHERE slot <> 0 AND m.status = 'admitted' ORDER BY role = 'relay', slot",
+				 NO_ARGS);
+	const char **others = pg_malloc0((PQntuples(rows) + 1) * sizeof(char *));
+
+	for (int i = 0, n = 0; i < PQntuples(rows); i++)
+	{
+		if (member_is_direct(peer_dsn_override(PQgetvalue(rows, i, 0)), PQgetvalue(rows, i, 1),
+							 PQgetvalue(rows, i, 2)))
+			others[n++] = PQgetvalue(rows, i, 2);
+	}
+	return others;
 }
 
 /* Log in to a member that works. Returns NULL if there is none. */
@@ -29,11 +43,10 @@ static Session *
 member_find(Session *node)
 {
 	static const char group[] = "encode(group_id, 'hex')";
-	const PGresult *others = others_read(node);
 
-	for (int i = 0; i < PQntuples(others); i++)
+	for (const char **other = others_read(node); *other != NULL; other++)
 	{
-		Session *member = session_try(dsn_for_member(node->dsn, PQgetvalue(others, i, 0)), true);
+		Session *member = session_try(dsn_for_member(node->dsn, *other), true);
 
 		if (session_is_open(member) &&
 			sql_value(member, "SELECT 1 WHERE current_setting('is_superuser')::bool", NO_ARGS) !=
@@ -50,14 +63,12 @@ member_find(Session *node)
 static bool
 file_is_outdated(Session *node, Session *via)
 {
-	const PGresult *others = via != NULL
-								 ? sql_rows(via, "SELECT dsn FROM replp2p.local_node", NO_ARGS)
-								 : others_read(node);
+	const char *only[] = {via != NULL ? stored_column(via, "dsn") : NULL, NULL};
 	bool is_refused = false;
 
-	for (int i = 0; i < PQntuples(others); i++)
+	for (const char **other = via != NULL ? only : others_read(node); *other != NULL; other++)
 	{
-		Login login = password_try(node, PQgetvalue(others, i, 0));
+		Login login = password_try(node, *other);
 
 		if (login == LOGIN_WORKS)
 			return false;
@@ -99,7 +110,10 @@ command_rejoin(void)
 		fail("To add it to a group, use \"replp2p add\".", "database %s is not a node",
 			 session_place(node));
 	if (via != NULL)
+	{
 		(void) sound_node_require(via);
+		hubs_check(via, peer_dsn_override(dsn));
+	}
 	if (options.discard && !options.yes)
 		removed_rows_print(node, via != NULL ? via : member_find(node));
 	if (options.discard)

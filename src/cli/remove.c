@@ -190,6 +190,9 @@ member_remove(Session *node, const char *id, const char *dsn)
 		member = member_open(node, dsn, id);
 		if (member != NULL)
 			return node_leave(member);
+		if (dsn_is_spoke(dsn) && !member_is_unreachable(node, id))
+			fail("Run \"replp2p remove\" there. If it is gone for good, use --evict.",
+				 "node \"%s\" is a spoke, to which this program cannot connect", options.name);
 		if (!member_is_silent(node, id))
 			fail("Run \"replp2p remove\" with a connection to that node. If it is gone for good, "
 				 "use "

@@ -7,7 +7,8 @@
  * all that is likely to fail is tried before.
  *
  * The command keeps no state. Each run makes another password, and gives it to all nodes, whatever
- * an earlier run has left.
+ * an earlier run has left. But it cannot reach spokes. So on a spoke, it makes no password, and
+ * takes that of a hub.
  */
 #include "postgres_fe.h"
 
@@ -16,6 +17,7 @@
 #include "output.h"
 #include "password.h"
 #include "peers.h"
+#include "spokes.h"
 
 #define AGAIN_HINT "Run this command again. Until then, nodes may be unable to connect again."
 
@@ -36,7 +38,7 @@ role_find(const MemberSession *members)
 	return role;
 }
 
-/* Warn of each member that was not reached. Returns whether there is none. */
+/* Warn of each member that was not reached, except for spokes. Returns whether there is none. */
 static bool
 all_are_reached(const MemberSession *members)
 {
@@ -44,9 +46,9 @@ all_are_reached(const MemberSession *members)
 
 	for (const MemberSession *member = members; member->name != NULL; member++)
 	{
-		if (member->session == NULL)
+		if (member->session == NULL && !dsn_is_spoke(member->dsn))
 			pg_log_warning("could not log in to node \"%s\"", member->name);
-		all &= member->session != NULL;
+		all &= member->session != NULL || dsn_is_spoke(member->dsn);
 	}
 	return all;
 }
@@ -127,11 +129,45 @@ standbys_warn(const MemberSession *member)
 		pg_log_warning("copy the password file of node \"%s\" to its standbys", member->name);
 }
 
-int
-command_rotate_password(void)
+/* Give a spoke the password of the first hub that answers. */
+static int
+password_fetch(Session *node)
 {
-	Session *node = superuser_open(options.dbname);
+	const MemberSession self = {text_clean(node_require(node)), node_column(node, "dsn"), node};
+	const char *role = dsn_value(self.dsn, "user");
+	const PGresult *hubs = sql_rows(node,
+									"SELECT m.node_id, m.dsn, node_name FROM replp2p.stat_members m"
+									" JOIN replp2p.stat_links USING (node_name)"
+									" WHERE m.state NOT IN ('left', 'evicted') ORDER BY 3",
+									NO_ARGS);
+
+	file_try(&self, role);
+	for (int i = 0; i < PQntuples(hubs); i++)
+	{
+		Session *hub = member_open(node, PQgetvalue(hubs, i, 1), PQgetvalue(hubs, i, 0));
+		const char *password =
+			hub != NULL ? sql_value(hub, "SELECT replp2p.peer_password($1)", ARGS(role)) : NULL;
+
+		if (password == NULL)
+			continue;
+		interrupt_hint = AGAIN_HINT;
+		password_file_write(node, role, password);
+		password_role_alter(node, role, password);
+		standbys_warn(&self);
+		if (options.json || options.dry_run)
+			return outcome_print(node, self.name, "changed");
+		pg_log_info("this spoke has the password of its hub \"%s\"",
+					text_clean(PQgetvalue(hubs, i, 2)));
+		return EXIT_SUCCESS;
+	}
+	fail("Let this role log in to a hub.", "could not get the password of a hub");
+}
+
+static int
+password_rotate(Session *node)
+{
 	const char *name = sound_node_require(node);
+	const char *spokes = spokes_list(node);
 	const MemberSession *members = member_sessions_open(node, true);
 	const char *role = role_find(members);
 	const char *password = peer_password_make(node);
@@ -141,6 +177,13 @@ command_rotate_password(void)
 	if (!is_complete && !options.force)
 	{
 		pg_log_info("nothing was changed: start or remove these nodes, or use --force");
+		action_await(node, name, "unchanged");
+	}
+	if (spokes != NULL && !options.force)
+	{
+		pg_log_info(
+			"nothing was changed: use --force, and then run this command on these spokes: %s",
+			spokes);
 		action_await(node, name, "unchanged");
 	}
 	for (member = members; member->name != NULL; member++)
@@ -160,7 +203,7 @@ command_rotate_password(void)
 		return EXIT_SUCCESS;
 	sql_change(node, "SELECT replp2p.log_event($1)",
 			   ARGS(psprintf("changed the password for peers on %s nodes",
-							 is_complete ? "all" : "some")));
+							 is_complete && spokes == NULL ? "all" : "some")));
 	if (!is_complete)
 		pg_log_info("these nodes keep the old password, and cannot connect to the others again "
 					"until you repeat this command");
@@ -170,10 +213,21 @@ command_rotate_password(void)
 			standbys_warn(member);
 	}
 	is_complete &= links_try(members);
-	if (!is_complete)
+	if (spokes != NULL)
+		pg_log_info("these spokes cannot connect again until you run this command on each: %s",
+					spokes);
+	if (!is_complete || spokes != NULL)
 		action_await(node, name, "changed in part");
 	if (options.json)
 		return outcome_print(node, name, "changed");
 	pg_log_info("all nodes have a new password for role \"%s\"", text_clean(role));
 	return EXIT_SUCCESS;
+}
+
+int
+command_rotate_password(void)
+{
+	Session *node = superuser_open(options.dbname);
+
+	return node_is_spoke(node) ? password_fetch(node) : password_rotate(node);
 }

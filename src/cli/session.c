@@ -154,12 +154,14 @@ first_run(PGconn *conn, const char *sql)
 Session *
 session_try(const char *dsn, bool may_prompt)
 {
-	Session *session = pg_malloc(sizeof(Session));
-	PGconn *conn = server_connect(dsn);
+	Session *session = pg_malloc0(sizeof(Session));
 	StringInfo complete = makeStringInfo();
+	PGconn *conn;
 
+	if (dsn == NULL)
+		return session;
 	appendStringInfoString(complete, dsn);
-	*session = (Session) {conn};
+	session->conn = conn = server_connect(dsn);
 	if (may_prompt && !options.no_password &&
 		(options.password || (!session_is_open(session) && PQconnectionNeedsPassword(conn))))
 	{

@@ -35,7 +35,7 @@ void interrupts_hold(bool hold);
 char *dsn_from_options(const char *dbname);
 /*
  * Try to connect; see session_is_open(). may_prompt allows to ask for a password. Exits if
- * the connection leads through a pooler.
+ * the connection leads through a pooler. A dsn that is NULL, for a spoke, fails at once.
  */
 Session *session_try(const char *dsn, bool may_prompt);
 /* Try to connect to another database of the same server. */

@@ -18,6 +18,7 @@
 #include "session.h"
 #include "settings.h"
 #include "setup.h"
+#include "spokes.h"
 #include "subscriber.h"
 
 #include "query/locale.h"
@@ -113,13 +114,18 @@ server_prepare(Session *node, Session *via)
 		return dsn;
 	links_require(node, via, dsn);
 	preflight_run(node, via);
-	pg_log_info("other nodes will connect by \"%s\"", dsn);
+	if (dsn_is_spoke(dsn))
+		pg_log_info("the node will connect only to its hubs, and to itself by \"%s\"", dsn);
+	else
+		pg_log_info("other nodes will connect by \"%s\"", dsn);
 	return dsn;
 }
 
 void
 candidate_prepare(Session *node)
 {
+	if (options.hubs != NULL || node_is_spoke(node))
+		return;
 	if (options.dry_run ? options.role != NULL && strcmp(options.role, "peer") != 0
 						: !standby_is_missing(node))
 		return;
@@ -280,6 +286,7 @@ command_add(void)
 	Session *via = superuser_open(options.via);
 
 	(void) sound_node_require(via);
+	hubs_check(via, peer_dsn_override(""));
 	if (!copy_adopt(node, via) && !is_created(node, via))
 		join_begin(node, via);
 	ready_await(node);

@@ -16,6 +16,7 @@
 #include "files.h"
 #include "output.h"
 #include "removed_rows.h"
+#include "spokes.h"
 #include "subscriber.h"
 
 #include "query/publications.h"
@@ -171,10 +172,12 @@ feeds_find(Session *node, const Session *via)
 
 		if (session_is_open(member))
 			list = feeds_add(feeds_add(list, member, node), node, member);
-		else
+		else if (!dsn_is_spoke(PQgetvalue(others, i, 1)))
 			pg_log_warning("could not log in to node \"%s\", to look for subscriptions",
 						   text_clean(PQgetvalue(others, i, 0)));
 	}
+	if (spokes_list(sponsor) != NULL)
+		pg_log_warning("cannot look for subscriptions on these spokes: %s", spokes_list(sponsor));
 	return list;
 }
 

@@ -13,6 +13,7 @@
 #include "output.h"
 #include "remove.h"
 #include "settings.h"
+#include "spokes.h"
 #include "traces.h"
 
 typedef enum Presence
@@ -27,6 +28,7 @@ typedef struct Member
 	const char *name; /* NULL ends an array */
 	const char *id;
 	Presence presence;
+	bool is_spoke;
 	Session *session; /* NULL if the program has not found its database */
 } Member;
 
@@ -66,7 +68,7 @@ static bool
 is_lost(const Member *member, Session *node)
 {
 	if (member->session == NULL)
-		return member_is_silent(node, member->id);
+		return (member->is_spoke ? member_is_unreachable : member_is_silent)(node, member->id);
 	return !is_running(member->session) || member_is_unreachable(node, member->id);
 }
 
@@ -91,7 +93,8 @@ members_open(Session *node, bool runs)
 		Member *member = &members[i];
 
 		*member = (Member) {text_clean(PQgetvalue(rows, i, 0)), PQgetvalue(rows, i, 1),
-							PQgetvalue(rows, i, 3)[0] == 't' ? RUNNING : FORMER};
+							PQgetvalue(rows, i, 3)[0] == 't' ? RUNNING : FORMER,
+							dsn_is_spoke(PQgetvalue(rows, i, 2))};
 		member_connect(member, sessions[i]);
 		if (member->presence == RUNNING && runs && is_lost(member, node))
 			member->presence = LOST;
@@ -147,12 +150,17 @@ dissolution_check(Session *node, const Member *members)
 
 	if (node_column(node, "nullif(role, 'relay')") == NULL)
 		fail("Connect to the node whose database you keep.", "a relay has no tables");
+	if (node_is_spoke(node))
+		fail("Leave out --all, or connect to a hub.", "a spoke cannot dissolve the group");
 	if (standby_is_of_user(node))
 		fail("If the group has a leader, run \"replp2p leader --off\". Then take replp2p out of "
 			 "synchronous_standby_names on each server, and reload it.",
 			 "commits at %s would wait for nodes that have left", session_place(node));
 	for (const Member *member = members; member->name != NULL; member++)
 	{
+		if (member->presence == RUNNING && member->is_spoke)
+			fail("Run \"replp2p uninstall\" on each of them first.",
+				 "the program cannot connect to these spokes: %s", spokes_list(node));
 		if (member->presence == RUNNING && member->session == NULL)
 			fail("Let this role log in there, or first run \"replp2p uninstall\" on that node.",
 				 "node \"%s\" is running, but the program could not log in to it", member->name);

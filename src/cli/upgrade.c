@@ -31,6 +31,7 @@
 #include "remove.h"
 #include "settings.h"
 #include "setup.h"
+#include "spokes.h"
 
 /* What the database says of itself. */
 typedef struct Upgrade
@@ -99,7 +100,7 @@ upgrade_read(Session *node)
 					  !PQgetisnull(row, 0, COLUMN_REJOINING_NAME)};
 }
 
-/* A node can join by a member whose major version is not newer. */
+/* A node can join by a member whose major version is not newer, and to which it connects. */
 static bool
 can_sponsor(const Upgrade *upgrade, Session *member)
 {
@@ -111,7 +112,9 @@ can_sponsor(const Upgrade *upgrade, Session *member)
 			   "SELECT 1 FROM replp2p.local_node JOIN pg_control_system() USING (system_identifier)"
 			   " WHERE status = 'active' AND encode(group_id, 'hex') = $1 AND node_name <> $2",
 			   ARGS(upgrade->group, options.name)) != NULL &&
-		   node_column(member, "nullif(role, 'relay')") != NULL;
+		   node_column(member, "nullif(role, 'relay')") != NULL &&
+		   member_is_direct(peer_dsn_override(upgrade->dsn), stored_column(member, "node_name"),
+							stored_column(member, "dsn"));
 }
 
 /* Connect to a member that can invite the database. Returns NULL if there is none. */

@@ -107,7 +107,7 @@ function nodeDraw(node, {x, y}) {
 		svg('title', {}, `${node.node_name}: ${state}, ${node.health}`),
 		svg('circle', {cx: x, cy: y, r: NODE_RADIUS}),
 		svg('text', {class: 'name', x, y: y - 8}, shorten(node.node_name, 10)),
-		svg('text', {class: 'faint', x, y: y + 9}, state === 'active' ? duration(node.lag_seconds) : state));
+		svg('text', {class: 'faint', x, y: y + 9}, state === 'active' ? duration(node.lag_seconds) ?? state : state));
 }
 
 function locationDraw(name, places) {
@@ -119,18 +119,21 @@ function locationDraw(name, places) {
 // Return the cut links and the ways of changes, as pairs of names, and sentences about detours.
 function linksFind(nodes) {
 	// Nobody reaches a node that is down, and that says nothing about its links.
-	const byName = new Map(nodes.filter(node => !node.error || node.state !== 'unreachable').map(node => [node.node_name, node]));
+	const byName = new Map(nodes.filter(node => 'ready' in node || node.state !== 'unreachable').map(node => [node.node_name, node]));
 	const sourceOf = (name, origin) => byName.get(name).origins?.find(o => o.origin === origin)?.source;
 	const isCut = (a, b) => byName.get(a).cut_links?.includes(b) || byName.get(b).cut_links?.includes(a);
+	const hasLink = (a, b) => [[a, b], [b, a]].every(([one, other]) => nodes.find(node => node.node_name === one)?.hubs?.includes(other) ?? true);
 	const links = {cuts: [], flows: [], detours: []};
 
 	for (const [name, node] of byName) {
 		links.cuts.push(...[...byName.keys()].filter(other => name < other && isCut(name, other)).map(other => [name, other]));
+		if (!node.origins)
+			links.flows.push(...(node.hubs ?? []).filter(hub => byName.has(hub) && !isCut(name, hub)).map(hub => [hub, name]));
 		for (const [source, origins] of groupBy(node.origins ?? [], 'source')) {
 			if (source === name || !byName.has(source) || isCut(name, source))
 				continue;
 			// Until a node counts as dead, the others ask each other for its changes.
-			const passed = origins.map(o => o.origin).filter(origin => origin !== source && sourceOf(source, origin) !== name);
+			const passed = origins.map(o => o.origin).filter(origin => origin !== source && hasLink(name, origin) && sourceOf(source, origin) !== name);
 			links.flows.push([source, name]);
 			if (passed.length)
 				links.detours.push(`${name} gets the changes of ${passed.join(', ')} through ${source}.`);
@@ -239,7 +242,8 @@ function nodesShow(nodes) {
 	show('nodes',
 		table(['Node', 'Health', 'State', 'Lag', 'Transactions behind', 'Written/s', 'Applied/s', 'Logs', 'Role', 'Location'],
 			nodes.map(n => [html('b', {}, n.node_name), badge(n.health), stateOf(n), duration(n.lag_seconds), number(n.lag_transactions),
-				number(n.written_per_second), number(n.applied_per_second), bytes(n.log_bytes), n.role, n.location])),
+				number(n.written_per_second), number(n.applied_per_second), bytes(n.log_bytes),
+				n.hubs ? `${n.role}, spoke of ${n.hubs.join(', ')}` : n.role, n.location])),
 		nodes.filter(n => n.error).map(n => note(`Could not ask ${n.node_name}: ${n.error}`)));
 }
 

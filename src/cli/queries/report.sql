@@ -1,13 +1,15 @@
 -- What one node knows. A row for each member, with its dsn. The first one is the node itself, and has its report.
 WITH members AS (
 	SELECT node_id, state, self, dsn, role, nullif(location, '') AS location, leader, voter, term,
-		CASE WHEN count(*) OVER (PARTITION BY node_name) = 1 THEN node_name::text ELSE node_id END AS node_name
+		CASE WHEN count(*) OVER (PARTITION BY node_name) = 1 THEN node_name::text ELSE node_id END AS node_name,
+		node_name AS given_name
 	FROM replp2p.stat_members WHERE self OR state NOT IN ('left', 'evicted')
 ), origins AS (
 	SELECT origin, source, state, lag_transactions, extract(epoch FROM lag) AS lag_seconds FROM replp2p.stat_lag
 )
 SELECT dsn, CASE WHEN self THEN jsonb_build_object(
-	'members', (SELECT jsonb_agg(to_jsonb(m) - 'self') FROM members m),
+	'members', (SELECT jsonb_agg(to_jsonb(m) - 'self' - 'given_name') FROM members m),
+	'known_seqs', (SELECT jsonb_object_agg(origin, known_seq) FROM replp2p.stat_lag),
 	'findings', ARRAY(SELECT h FROM replp2p.health() h WHERE status <> 'OK'
 		ORDER BY array_position('{CRITICAL,WARNING}', status), node_name, check_name),
 	'placements', ARRAY(SELECT p FROM (SELECT relation::text, node_name, state FROM replp2p.placements) p ORDER BY p),
@@ -31,5 +33,6 @@ SELECT dsn, CASE WHEN self THEN jsonb_build_object(
 		'join', (SELECT j FROM replp2p.stat_join j WHERE phase <> 'ready'),
 		'repair', (SELECT to_jsonb(r) - 'error' FROM replp2p.stat_repair r WHERE state = 'running'))) END,
 	state = 'active',
-	2 * count(*) FILTER (WHERE state = 'unreachable') OVER () < count(*) OVER ()
+	2 * count(*) FILTER (WHERE state = 'unreachable') OVER () < count(*) OVER (),
+	given_name
 FROM members ORDER BY self DESC
