@@ -22,6 +22,34 @@ CREATE OR REPLACE VIEW replp2p.stat_lag AS
 COMMENT ON COLUMN replp2p.stat_lag.state IS 'idle, receiving (a large transaction), applying, waiting (for a transaction of another origin), held (its clock is ahead), paused, blocked (by a client''s lock), disconnected or error.';
 COMMENT ON COLUMN replp2p.stat_lag.arrived_bytes IS 'How much of a large transaction has arrived, as long as it is incomplete.';
 
+-- So does stat_members.
+UPDATE pg_catalog.pg_proc
+SET proallargtypes = proallargtypes || 'pg_catalog.int8'::pg_catalog.regtype::pg_catalog.oid,
+	proargmodes = proargmodes || 'o'::pg_catalog."char",
+	proargnames = proargnames || 'lag_transactions'::pg_catalog.text
+WHERE oid = 'replp2p.get_stat_members()'::pg_catalog.regprocedure;
+CREATE OR REPLACE VIEW replp2p.stat_members AS
+	SELECT g.node_name, g.node_id, g.state, g.self, g.epoch, g.dsn, g.phase,
+		   g.last_seen, g.rtt, g.clock_offset,
+		   (SELECT min(m.made_at)
+			FROM replp2p.membership m
+			WHERE m.subject_id = decode(g.node_id, 'hex')
+			  AND m.subject_epoch = g.epoch
+			  AND m.change IN ('c', 'a')) AS admitted_at,
+		   g.left_seq,
+		   g.protocol,
+		   g.role,
+		   g.location,
+		   coalesce(g.state_since,
+					(SELECT max(m.made_at)
+					 FROM replp2p.membership m
+					 WHERE m.subject_id = decode(g.node_id, 'hex')
+					   AND m.subject_epoch = g.epoch
+					   AND m.change IN ('l', 'e'))) AS state_since,
+		   g.unreachable_from, g.leader, g.voter, g.term, g.leader_priority, g.lag_transactions
+	FROM replp2p.get_stat_members() g;
+COMMENT ON COLUMN replp2p.stat_members.lag_transactions IS 'Transactions of other members that it has not acknowledged.';
+
 -- The handler by_column needs no objects.
 COMMENT ON FUNCTION replp2p.set_conflict_handler(regclass, text, regprocedure) IS
 'set on all nodes how conflicts of a table are resolved: last_writer_wins, by_column, vector_clock, or custom with an IMMUTABLE function f(older, newer, replp2p.conflict)';

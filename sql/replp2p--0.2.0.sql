@@ -965,7 +965,8 @@ CREATE FUNCTION replp2p.get_stat_members(
 	OUT leader boolean,
 	OUT voter boolean,
 	OUT term bigint,
-	OUT leader_priority integer)
+	OUT leader_priority integer,
+	OUT lag_transactions bigint)
 RETURNS SETOF record
 LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'rp_get_stat_members';
 COMMENT ON FUNCTION replp2p.get_stat_members() IS 'the rows behind the view stat_members';
@@ -988,7 +989,7 @@ CREATE VIEW replp2p.stat_members AS
 					 WHERE m.subject_id = decode(g.node_id, 'hex')
 					   AND m.subject_epoch = g.epoch
 					   AND m.change IN ('l', 'e'))) AS state_since,
-		   g.unreachable_from, g.leader, g.voter, g.term, g.leader_priority
+		   g.unreachable_from, g.leader, g.voter, g.term, g.leader_priority, g.lag_transactions
 	FROM replp2p.get_stat_members() g;
 COMMENT ON VIEW replp2p.stat_members IS
 'the members of the group as this node sees them; state is joining, syncing, active, unreachable, leaving, left or evicted; protocol is the newest protocol version that the member can use; unreachable_from has the members, up to four, that cannot reach it';
@@ -3417,6 +3418,7 @@ COMMENT ON COLUMN replp2p.stat_members.voter IS 'Whether it leads, and whether i
 COMMENT ON COLUMN replp2p.stat_members.term IS 'Number of the last election or change of the voters.';
 COMMENT ON COLUMN replp2p.stat_members.leader_priority IS 'Its settings replp2p.location and replp2p.leader_priority.';
 COMMENT ON COLUMN replp2p.stat_members.unreachable_from IS 'Up to four members that cannot reach it.';
+COMMENT ON COLUMN replp2p.stat_members.lag_transactions IS 'Transactions of other members that it has not acknowledged.';
 
 COMMENT ON COLUMN replp2p.stat_server.requests_served IS 'Number of requests, and size of the replies.';
 COMMENT ON COLUMN replp2p.stat_server.bytes_sent IS 'Number of requests, and size of the replies.';

@@ -70,6 +70,10 @@ is(visits('y'), $visits, 'no command has connected to a spoke that -d does not n
 $g->node('y')->stop;
 $g->eventually('a', q{SELECT state = 'unreachable' FROM replp2p.stat_members WHERE node_name = 'y'}) or die 'y is heard';
 like(nodes_of('a'), qr/; y unreachable UNKNOWN b$/, 'status shows a spoke that is off');
+$g->sql('a', "INSERT INTO t VALUES ($_)") foreach 1 .. 3;
+$g->captured('a');
+cmp_ok(decode_json(program('status', '--json', '-d', $dsn{a})->{out})->{nodes}[3]{lag_transactions}, '>=', 3, 'and how far it is behind');
+ok($g->eventually('a', q{SELECT lag_transactions = 0 FROM replp2p.stat_members WHERE node_name = 'x'}), 'the other one lacks nothing');
 program_like([ 'remove', '--name', 'y', '-y', '-d', $dsn{a} ], 0, qr/is evicted/, 'remove evicts it');
 program_like([ 'remove', '-d', $dsn{x} ], 0, qr/is removed/, 'a spoke leaves');
 

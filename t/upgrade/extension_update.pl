@@ -152,7 +152,7 @@ foreach my $release (@releases)
 		my $found = join '', differences(catalog_of($db), $fresh);
 
 		like($found, $_, "the comparison sees: $_")
-			foreach qr/^\+ \* column stat_members \d+ leader_priority /m, qr/^\+ \* member function replp2p\.stat_reset\(\)/m,
+			foreach qr/^\+ \* column stat_members \d+ lag_transactions /m, qr/^\+ \* member function replp2p\.stat_reset\(\)/m,
 			qr/^- \* column invites \d+ copied_at .* now\(\)/m, qr/^\+ \* relation conflict_history_detected_at i /m,
 			qr/^- \* member table replp2p\.join_steps formerly/m, qr/^- \* routine replp2p\.health\(\)/m,
 			qr/^\+ \* initial rights function replp2p\.health\(\)/m;

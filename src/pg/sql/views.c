@@ -124,6 +124,25 @@ put_election(RpRow *row, const RpMember *member, int slot)
 	pfree(outcome);
 }
 
+/* Add how many transactions a member lacks, by its last state. Nobody can ask a spoke itself. */
+static void
+put_member_lag(RpRow *row, const RpNodeView *view, int slot)
+{
+	const RpMemberView *member = &view->members[slot];
+	uint64 lacks = 0;
+
+	for (int origin = 0; member->has_state && origin < view->nmembers; origin++)
+	{
+		const RpMember *m = &view->members[origin].m;
+		uint64 known = rp_view_known_seq(view, origin);
+
+		if (origin != slot && m->status == RP_MEMBER_ADMITTED)
+			lacks += known - Min(known, p2p_vector_get(&member->state.ack, &m->origin));
+	}
+	rp_row_datum(row, Int64GetDatum((int64) lacks),
+				 !member->has_state || member->m.status != RP_MEMBER_ADMITTED);
+}
+
 /* Add the row of one member to stat_members. */
 static void
 put_member(RpRow *row, const RpNodeView *view, int slot)
@@ -164,6 +183,7 @@ put_member(RpRow *row, const RpNodeView *view, int slot)
 	rp_row_time(row, rp_view_state_since(view, slot));
 	put_accusers(row, view, slot);
 	put_election(row, m, slot);
+	put_member_lag(row, view, slot);
 	rp_row_end(row);
 }
 
