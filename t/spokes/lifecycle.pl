@@ -41,6 +41,7 @@ sub hubs_set
 
 	$g->{hubs}{$name} = $hubs;
 	$g->sql($name, "SELECT replp2p.set_node_dsn('$name', '@{[ $g->dsn_of($name) ]}')");
+	$g->eventually($name, "SELECT dsn = '@{[ $g->dsn_of($name) ]}' FROM replp2p.stat_members WHERE self") or die 'no new dsn';
 }
 
 sub rejoin
@@ -99,11 +100,13 @@ write_everywhere('then all get the rows of each other');
 
 $g->sql('a', q{SELECT replp2p.evict_node('y')});
 ok($g->eventually('y', q{SELECT state = 'evicted' FROM replp2p.stat_members WHERE self}), 'a spoke learns of its eviction');
+hubs_set('z', '');
+my $invite = $g->sql('z', 'SELECT replp2p.create_invite()');
+hubs_set('z', 'b');
+like(messages('y', "SELECT replp2p.rejoin('$invite')"), qr/the sponsor has become a spoke/, 'an earlier invite of a spoke is refused');
 rejoin('y', $g->sql('b', 'SELECT replp2p.create_invite()'));
 write_everywhere('it returns with an invite');
 
-hubs_set('z', 'b');
-$g->sync;
 $g->sql('z', 'SELECT replp2p.prepare_upgrade()');
 ok($g->eventually('z', 'SELECT count(*) = 0 FROM replp2p.local_node'), 'a spoke leaves for an upgrade');
 is($g->sql('z', 'SELECT value FROM replp2p.former_node, jsonb_each_text(sponsors)'), $g->dsn_of('b'), 'only its hub can be its sponsor');

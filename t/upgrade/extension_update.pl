@@ -33,9 +33,9 @@ sub without
 	die "not in the script: $text" unless $older =~ s/\Q$text\E/$instead \/\/ ''/e;
 }
 
-without(",\n\tOUT leader_priority integer)", ')');
-without(", g.leader_priority\n", "\n");
-without(statements('COMMENT ON COLUMN replp2p.stat_members.leader_priority'));
+without(",\n\tOUT lag_transactions bigint)", ')');
+without(", g.lag_transactions\n", "\n");
+without(statements('COMMENT ON COLUMN replp2p.stat_members.lag_transactions'));
 without(statements('CREATE FUNCTION replp2p.stat_reset()'));
 without(statements('COMMENT ON FUNCTION replp2p.stat_reset()'));
 without("\tcopied_at timestamptz\t", "\tcopied_at timestamptz DEFAULT now()\t");

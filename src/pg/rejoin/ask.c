@@ -8,8 +8,7 @@
  * answers. Only the connections are opened at once, since they take most of the round trips.
  *
  * No spoke can be asked, and a spoke asks only its hubs. The majority is then one of the members
- * that are asked. Each of them also speaks for the others: it agrees only while it hears a
- *majority.
+ * that are asked. Each of them speaks for the rest: it agrees only while it hears a majority.
  *
  * Key and members come from the database, because a standby has no current files, and so no
  * workers.
