@@ -1,6 +1,6 @@
 /*
  * p2p_hubs.c
- *	  The keyword "hubs" of a dsn. The syntax is that of libpq (fe-connect.c, conninfo_parse()).
+ *	  The keyword "hubs" of a dsn. The syntax is that of libpq's conninfo_parse().
  */
 #include "p2p_hubs.h"
 

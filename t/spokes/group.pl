@@ -53,9 +53,9 @@ links_are('c', 'a b');
 links_are('x', 'a b');
 state_is('x', 'y', 'active');
 is(visitors('c'), 'a b', 'no spoke connects to a member that is not its hub');
-is($g->sql('a', "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'replp2p x'"), 3,
+ok($g->eventually('a', "SELECT count(*) = 3 FROM pg_stat_activity WHERE application_name = 'replp2p x'"),
 	'a spoke has three connections to a hub');
-is($g->sql($_, "SELECT string_agg(detail, '; ') FROM replp2p.health() WHERE status <> 'OK'"), '', "health() of $_ finds nothing")
+ok($g->eventually($_, "SELECT string_agg(detail, '; ') FROM replp2p.health() WHERE status <> 'OK'", ''), "health() of $_ finds nothing")
   foreach $g->names;
 
 #

@@ -16,7 +16,6 @@
 #include "libpq/pqformat.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
-#include "tcop/tcopprot.h"
 
 #include "link/channel.h"
 #include "link/libpq_server.h"
@@ -129,7 +128,6 @@ rp_tunnel_serve(RpNode *node, const RpTunnelOffer *offer)
 		tunnel_wait(n == MAX_SEGMENTS ? 0 : LOOK_US / 1000);
 		CHECK_FOR_INTERRUPTS();
 	}
-	whereToSendOutput = DestNone;
 	proc_exit(0);
 }
 
