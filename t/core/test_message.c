@@ -742,6 +742,7 @@ read_message(const uint8_t *bytes, size_t length, void *context)
 				assert_true(strlen(text) < sizeof(text));
 			break;
 		case P2P_MSG_ACKS:
+		case P2P_MSG_TUNNEL:
 			break; /* numbers only */
 		case P2P_MSG_COPY:
 		case P2P_MSG_COPY_REPLY:
