@@ -16,6 +16,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Ends;
 
 # The donor that is killed does not return while f copies.
 may_end(qr{^copier: could not copy from node});

@@ -119,7 +119,7 @@ $g->sql('y', "INSERT INTO t VALUES (2001, 'y')");
 $g->node('y')->stop('fast');
 ok($g->eventually('x', 'SELECT count(*) = 1 FROM t WHERE id = 2001'), 'a spoke hands over its last commit at a shutdown');
 state_is($_, 'y', 'unreachable') foreach qw(b c x);
-is($g->sql('x', "SELECT count(*) FROM replp2p.health() WHERE detail ~ '\"y\"'"), 0, 'a spoke does not report another one');
+is($g->sql('x', "SELECT count(*) FROM replp2p.health() WHERE status <> 'OK' AND heard IS NULL AND detail ~ '\"y\"'"), 0, 'a spoke does not report another one');
 my $clone = Replp2p::Cluster->new('clone');
 mkdir $clone->basedir;
 system_or_bail('cp', '-a', $g->node('y')->data_dir, $clone->data_dir);

@@ -3,7 +3,7 @@
  *	  A connection to one peer, from the client's side. link.h has the states and the interface.
  *
  * transport.c moves the bytes. A connection runs one statement at a time. So one request is open,
- *or several in libpq's pipeline mode, whose replies come in order. Four rules:
+ * or several in libpq's pipeline mode, whose replies come in order. Four rules:
  *
  * - Nothing blocks. Threads of the C library look up host names (host_names.c), and the connection
  *   is non-blocking. Connecting and requests fail if they make no progress for some time.

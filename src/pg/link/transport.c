@@ -3,7 +3,7 @@
  *	  Moves the messages of a link: on a connection of libpq, or on a channel to a spoke.
  *
  * With libpq, each message is sent by CALL replp2p.exchange($1). This statement is prepared once
- *for each connection, and its argument and result are binary.
+ * for each connection, and its argument and result are binary.
  */
 #include "postgres.h"
 

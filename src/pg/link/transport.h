@@ -1,7 +1,6 @@
 /*
  * transport.h
- *	  Moves the messages of a link: on a connection of libpq, or on a channel to a spoke. For
- *link.c.
+ *	  Moves the messages of a link: on a connection of libpq, or on a channel to a spoke.
  *
  * Nothing here blocks. If a function returns false, PQerrorMessage() says why. On a channel, they
  * succeed, and the failure shows when no further packet arrives.

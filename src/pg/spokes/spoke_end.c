@@ -1,7 +1,6 @@
 /*
  * spoke_end.c
- *	  The spoke's end of a tunnel: passes the requests of a hub to this server, and the replies
- *back.
+ *	  The spoke's end of a tunnel: passes the requests of a hub to this server, and their replies.
  *
  *	  GREETING --the hub agrees to TUNNEL--> SWITCHING --COPY BOTH--> OPEN
  *	      ^                                      |                     |
