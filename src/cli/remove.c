@@ -190,7 +190,8 @@ member_remove(Session *node, const char *id, const char *dsn)
 		member = member_open(node, dsn, id);
 		if (member != NULL)
 			return node_leave(member);
-		if (dsn_is_spoke(dsn) && !member_is_unreachable(node, id))
+		/* a spoke may be switched off for the night, with writes that only it has */
+		if (dsn_is_spoke(dsn))
 			fail("Run \"replp2p remove\" there. If it is gone for good, use --evict.",
 				 "node \"%s\" is a spoke, to which this program cannot connect", options.name);
 		if (!member_is_silent(node, id))

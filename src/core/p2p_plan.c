@@ -11,7 +11,9 @@
  *		 here; it has a link to the origin; it is being asked already, since a change costs a new
  *		 connection; it stores most; it is nearest; its id is smallest. The relay is asked even if
  *		 it stores nothing new: it answers when it gets something by another route.
- *	  3. Otherwise the best of the peers that are distrusted, again the origin first.
+ *	  3. Otherwise the best of the peers that are distrusted, again the origin first. But a
+ *distrusted origin comes before relays that store nothing new. Its line may only be bad, and the
+ *relays would wait for one another.
  *	  4. Otherwise no peer.
  *
  * Relays are compared only by what they store beyond `mine`. What a relay last said about its logs
@@ -66,8 +68,11 @@ is_better(const P2pPlanPeer *a, const P2pPlanPeer *b, const P2pOrigin *origin, u
 	uint64_t a_seq = stored_beyond(a, origin, my_seq);
 	uint64_t b_seq = stored_beyond(b, origin, my_seq);
 
-	if (a->distrusted != b->distrusted)
-		return b->distrusted;
+	/* the trusted one wins, unless the other is the origin, and has alone what is missing */
+	if (a->distrusted && !b->distrusted)
+		return p2p_origin_equal(&a->origin, origin) && b_seq == my_seq;
+	if (b->distrusted && !a->distrusted)
+		return !p2p_origin_equal(&b->origin, origin) || a_seq > my_seq;
 	if (p2p_origin_equal(&a->origin, origin) || p2p_origin_equal(&b->origin, origin))
 		return p2p_origin_equal(&a->origin, origin);
 	if ((a_seq > my_seq) != (b_seq > my_seq))

@@ -74,7 +74,8 @@ $g->sql('a', "INSERT INTO t VALUES ($_)") foreach 1 .. 3;
 $g->captured('a');
 cmp_ok(decode_json(program('status', '--json', '-d', $dsn{a})->{out})->{nodes}[3]{lag_transactions}, '>=', 3, 'and how far it is behind');
 ok($g->eventually('a', q{SELECT lag_transactions = 0 FROM replp2p.stat_members WHERE node_name = 'x'}), 'the other one lacks nothing');
-program_like([ 'remove', '--name', 'y', '-y', '-d', $dsn{a} ], 0, qr/is evicted/, 'remove evicts it');
+program_like([ 'remove', '--name', 'y', '-y', '-d', $dsn{a} ], 1, qr/is a spoke.*--evict/s, 'nor one that is off');
+program_like([ 'remove', '--name', 'y', '-y', '--evict', '-d', $dsn{a} ], 0, qr/is evicted/, 'unless it is told to');
 program_like([ 'remove', '-d', $dsn{x} ], 0, qr/is removed/, 'a spoke leaves');
 
 $g->node($_)->stop foreach qw(a b x);

@@ -195,6 +195,7 @@ test_plan_asks_relays_of_a_distrusted_origin(void **state)
 	(void) state;
 	peers[0].distrusted = true;
 	assert_int_equal(plan_one(peers, 2, 1, &mine), 1);
+	assert_int_equal(plan_one(peers, 2, 1, &has), 0); /* the relay has nothing more */
 	peers[1].distrusted = true;
 	assert_int_equal(plan_one(peers, 2, 1, &mine), 0);
 }

@@ -72,7 +72,11 @@ find_no_link(RpHealthRun *run, int slot)
 	rp_found(run, P2P_FOUND_NO_LINK,
 			 (RpFacts) {.a = m->name,
 						.since = rp_view_time(view, contact_us),
-						.more = rp_because(rp_view_link_error(contact))});
+						.more = rp_because(rp_view_link_error(contact)),
+						.hint = m->is_spoke
+									? "Its changes arrive late, or not at all. That node is "
+									  "a spoke, so its server log says why it cannot connect."
+									: NULL});
 }
 
 /* Report a link that breaks again and again, although the member's server keeps running. */

@@ -115,7 +115,9 @@ rp_tunnel_serve(RpNode *node, const RpTunnelOffer *offer)
 
 		if (n > 0)
 			hub.heard_us = now_us;
-		if (now_us - hub.heard_us > rp_tunnel_timeout_us() || !tunnel_is_current())
+		if (!tunnel_is_current() ||
+			(now_us - hub.heard_us > RP_TUNNEL_PING_US &&
+			 now_us - hub.heard_us > rp_tunnel_timeout_us(MyProcPort->sock)))
 			break;
 		if (now_us - looked_us >= LOOK_US)
 		{

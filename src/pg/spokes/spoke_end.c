@@ -21,6 +21,7 @@
 #include "spokes/spoke_end.h"
 #include "spokes/tunnel.h"
 #include "support/monotonic.h"
+#include "support/settings.h"
 
 /* A simple query, because its result is described only afterwards. 0x53 is P2P_BYTE_SWITCH. */
 #define SWITCH_SQL "CALL replp2p.exchange(E'\\\\x53')"
@@ -124,7 +125,7 @@ rp_tunnel_watch(RpTunnel *tunnel, RpLinkSet *set, bool may_connect)
 {
 	RpLink *link = tunnel->link;
 	int64 now_us = rp_monotonic_us();
-	int64 due_us = tunnel->heard_us + rp_tunnel_timeout_us();
+	int64 due_us = now_us + RP_TUNNEL_PING_US; /* often enough to notice a timeout */
 
 	tunnel->number = -1;
 	if (link->state == RP_LINK_IDLE &&
@@ -161,6 +162,15 @@ channel_close(SpokeChannel *channel)
 	channel->id = 0;
 }
 
+static bool
+hub_is_silent(const RpTunnel *tunnel)
+{
+	int64 silent_us = rp_monotonic_us() - tunnel->heard_us;
+
+	return silent_us > RP_TUNNEL_PING_US &&
+		   silent_us > rp_tunnel_timeout_us(rp_link_socket(tunnel->link));
+}
+
 /* Advance a tunnel that has left the stage GREETING. Return why it fails, or NULL. */
 static const char *
 tunnel_transfer(RpTunnel *tunnel, const RpLinkSet *set)
@@ -176,7 +186,7 @@ tunnel_transfer(RpTunnel *tunnel, const RpLinkSet *set)
 		(had_more || rp_linkset_ready(set, tunnel->number) ||
 		 rp_monotonic_us() - tunnel->heard_us >= RP_TUNNEL_PING_US))
 		error = segments_receive(tunnel);
-	if (error == NULL && rp_monotonic_us() - tunnel->heard_us >= rp_tunnel_timeout_us())
+	if (error == NULL && hub_is_silent(tunnel))
 		error = "timed out while waiting for the hub";
 	if (error != NULL || tunnel->stage != TUNNEL_OPEN)
 		return error;

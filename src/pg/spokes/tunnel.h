@@ -23,8 +23,6 @@
 
 #include "postgres.h"
 
-#include "support/settings.h"
-
 /* ONLY APPEND. */
 typedef enum RpSegmentKind
 {
@@ -46,11 +44,10 @@ typedef enum RpSegmentKind
 
 #define RP_TUNNEL_PING_US 2000000
 
-/* Return after how many microseconds without a segment either end closes a tunnel. */
-static inline int64
-rp_tunnel_timeout_us(void)
-{
-	return RP_TUNNEL_PING_US + rp_connect_timeout_s * INT64CONST(1000000);
-}
+/*
+ * Return after how many microseconds without a segment an end closes the tunnel on this socket.
+ * That takes longer on a line with long round trips, such as a thin one with a full queue.
+ */
+int64 rp_tunnel_timeout_us(pgsocket socket);
 
 #endif /* RP_SPOKES_TUNNEL_H */
