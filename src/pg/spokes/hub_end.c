@@ -35,8 +35,11 @@
 
 /* The transaction is renewed, and the spoke is checked, at this interval. */
 #define LOOK_US 1000000
-/* After so many segments of the spoke, the links get their turn. */
-#define MAX_SEGMENTS 64
+/*
+ * After reading segments for this long, the links get their turn. The server waits for the end of a
+ * segment that has begun, and on a thin line the next one has always begun.
+ */
+#define READ_US 1000
 
 /* The connection of one link. */
 typedef struct HubChannel
@@ -65,7 +68,7 @@ static HubEnd hub;
 
 static void tunnel_begin(void);
 static bool tunnel_is_current(void);
-static int segments_receive(void);
+static bool segments_receive(bool *has_more);
 static bool segment_take(void);
 static void segment_send(RpSegmentKind kind, uint32 id, const void *bytes, size_t length);
 static void tunnel_wait(long timeout_ms);
@@ -105,16 +108,14 @@ void
 rp_tunnel_serve(RpNode *node, const RpTunnelOffer *offer)
 {
 	int64 looked_us = 0;
-	int n;
+	bool has_more;
 
 	hub = (HubEnd) {.node = node, .offer = *offer};
 	tunnel_begin();
-	while ((n = segments_receive()) >= 0)
+	while (segments_receive(&has_more))
 	{
 		int64 now_us = rp_monotonic_us();
 
-		if (n > 0)
-			hub.heard_us = now_us;
 		if (!tunnel_is_current() ||
 			(now_us - hub.heard_us > RP_TUNNEL_PING_US &&
 			 now_us - hub.heard_us > rp_tunnel_timeout_us(MyProcPort->sock)))
@@ -126,8 +127,8 @@ rp_tunnel_serve(RpNode *node, const RpTunnelOffer *offer)
 		}
 		if (now_us - hub.sent_us >= RP_TUNNEL_PING_US && !pq_is_send_pending())
 			segment_send(RP_SEGMENT_PING, 0, NULL, 0);
-		/* if the loop has stopped early, the socket does not show what is in the server's buffer */
-		tunnel_wait(n == MAX_SEGMENTS ? 0 : LOOK_US / 1000);
+		/* the socket does not show what is in the server's buffer */
+		tunnel_wait(has_more ? 0 : LOOK_US / 1000);
 		CHECK_FOR_INTERRUPTS();
 	}
 	proc_exit(0);
@@ -184,30 +185,32 @@ tunnel_is_current(void)
 		   offer_judge(hub.node, &hub.offer) == NULL;
 }
 
-/* Handle the segments that have begun to arrive. Return their number, or -1 if the tunnel ends. */
-static int
-segments_receive(void)
+/* Handle the segments that have begun to arrive. Returns false if the tunnel ends. */
+static bool
+segments_receive(bool *has_more)
 {
-	int n;
+	int64 until_us = rp_monotonic_us() + READ_US;
 
-	for (n = 0; n < MAX_SEGMENTS; n++)
+	do
 	{
 		unsigned char type;
 		int got;
 
 		pq_startmsgread();
 		got = pq_getbyte_if_available(&type);
+		*has_more = got != 0;
 		if (got == 0)
 		{
 			pq_endmsgread();
-			break;
+			return true;
 		}
 		if (got < 0 || type != COPY_DATA ||
 			pq_getmessage(&hub.segment, 4 + RP_SEGMENT_HEADER_SIZE + RP_SEGMENT_MAX_DATA) != 0 ||
 			!segment_take())
-			return -1;
-	}
-	return n;
+			return false;
+		hub.heard_us = rp_monotonic_us();
+	} while (hub.heard_us < until_us);
+	return true;
 }
 
 /* Handle hub.segment. Returns false if it is invalid. */
