@@ -44,7 +44,9 @@
 #define MAX_LINKS 64
 #define MAX_CONNECTIONS 1024
 #define CHUNK_SIZE 16384
-#define MAX_CHUNKS 32 /* that wait in one direction; then we don't read on */
+#define PACKET_SIZE 1448 /* of a chunk on a wire that would need a second or more for a whole one \
+						  */
+#define MAX_CHUNKS 32    /* that wait in one direction; then we don't read on */
 #define NAME_SIZE 64
 #define HOLD -1 /* of Wire.delay_ms */
 
@@ -263,11 +265,13 @@ stream_read(Connection *connection, int side)
 {
 	Stream *stream = &connection->streams[side];
 	Chunk *chunk = malloc(sizeof(Chunk));
+	int rate_kb = connection->link->wires[side]->rate_kb;
+	bool is_thin = rate_kb > 0 && rate_kb <= CHUNK_SIZE / 1024;
 	ssize_t n;
 
 	if (chunk == NULL)
 		give_up("out of memory");
-	n = recv(connection->sockets[side], chunk->bytes, CHUNK_SIZE, 0);
+	n = recv(connection->sockets[side], chunk->bytes, is_thin ? PACKET_SIZE : CHUNK_SIZE, 0);
 	if (n <= 0)
 	{
 		free(chunk);
