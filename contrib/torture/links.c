@@ -44,9 +44,9 @@
 #define MAX_LINKS 64
 #define MAX_CONNECTIONS 1024
 #define CHUNK_SIZE 16384
-#define PACKET_SIZE 1448 /* of a chunk on a wire that would need a second or more for a whole one \
-						  */
-#define MAX_CHUNKS 32    /* that wait in one direction; then we don't read on */
+/* The size of a chunk on a wire that would need a second or more for a whole one. */
+#define PACKET_SIZE 1448
+#define MAX_CHUNKS 32 /* that wait in one direction; then we don't read on */
 #define NAME_SIZE 64
 #define HOLD -1 /* of Wire.delay_ms */
 
