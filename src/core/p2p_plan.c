@@ -12,8 +12,8 @@
  *		 connection; it stores most; it is nearest; its id is smallest. The relay is asked even if
  *		 it stores nothing new: it answers when it gets something by another route.
  *	  3. Otherwise the best of the peers that are distrusted, again the origin first. But a
- *distrusted origin comes before relays that store nothing new. Its line may only be bad, and the
- *relays would wait for one another.
+ *		 distrusted origin comes before relays that store nothing new. Its line may only be bad,
+ *		 and the relays would wait for one another.
  *	  4. Otherwise no peer.
  *
  * Relays are compared only by what they store beyond `mine`. What a relay last said about its logs
