@@ -9,19 +9,6 @@
 #include "link/linkage.h"
 #include "support/quorum.h"
 
-static bool
-list_has(const char *list, const char *wanted)
-{
-	char name[NAMEDATALEN];
-
-	while (rp_list_next(&list, name))
-	{
-		if (strcmp(name, wanted) == 0)
-			return true;
-	}
-	return false;
-}
-
 void
 rp_linkage_update(RpNode *node)
 {
@@ -36,7 +23,7 @@ rp_linkage_update(RpNode *node)
 		member->hubs = (RpSlotSet) {0};
 		for (int hub = 0; member->is_spoke && hub < node->nmembers; hub++)
 		{
-			if (list_has(split.hubs, node->members[hub].name))
+			if (rp_list_has(split.hubs, node->members[hub].name))
 				rp_slots_add(&member->hubs, hub);
 		}
 	}
@@ -86,5 +73,5 @@ rp_linkage_is_direct(const char *own_dsn, const char *name, const char *dsn)
 	P2pSplitDsn own;
 
 	(void) p2p_dsn_split(own_dsn, &own);
-	return !rp_dsn_is_spoke(dsn) && (!own.is_spoke || list_has(own.hubs, name));
+	return !rp_dsn_is_spoke(dsn) && (!own.is_spoke || rp_list_has(own.hubs, name));
 }

@@ -205,8 +205,7 @@ segments_receive(bool *has_more)
 			return true;
 		}
 		if (got < 0 || type != COPY_DATA ||
-			pq_getmessage(&hub.segment, 4 + RP_SEGMENT_HEADER_SIZE + RP_SEGMENT_MAX_DATA) != 0 ||
-			!segment_take())
+			pq_getmessage(&hub.segment, 4 + RP_SEGMENT_MAX_SIZE) != 0 || !segment_take())
 			return false;
 		hub.heard_us = rp_monotonic_us();
 	} while (hub.heard_us < until_us);
@@ -238,15 +237,10 @@ segment_take(void)
 static void
 segment_send(RpSegmentKind kind, uint32 id, const void *bytes, size_t length)
 {
-	char segment[RP_SEGMENT_HEADER_SIZE + RP_SEGMENT_MAX_DATA];
-	P2pWriter w;
+	char segment[RP_SEGMENT_MAX_SIZE];
+	size_t size = rp_segment_write(segment, kind, id, bytes, length);
 
-	p2p_writer_init(&w, segment, sizeof(segment));
-	p2p_put_u8(&w, (uint8) kind);
-	p2p_put_u32(&w, id);
-	p2p_put_bytes(&w, bytes, length);
-	Assert(!w.overflow);
-	pq_putmessage_noblock(COPY_DATA, segment, w.length);
+	pq_putmessage_noblock(COPY_DATA, segment, size);
 	hub.sent_us = rp_monotonic_us();
 }
 

@@ -465,17 +465,12 @@ static const char *
 segment_send(RpTunnel *tunnel, RpSegmentKind kind, uint32 id, const void *bytes, size_t length)
 {
 	PGconn *conn = rp_link_connection(tunnel->link);
-	char segment[RP_SEGMENT_HEADER_SIZE + RP_SEGMENT_MAX_DATA];
-	P2pWriter w;
+	char segment[RP_SEGMENT_MAX_SIZE];
+	size_t size = rp_segment_write(segment, kind, id, bytes, length);
 
-	p2p_writer_init(&w, segment, sizeof(segment));
-	p2p_put_u8(&w, (uint8) kind);
-	p2p_put_u32(&w, id);
-	p2p_put_bytes(&w, bytes, length);
-	Assert(!w.overflow);
 	tunnel->sent_us = rp_monotonic_us();
-	return PQputCopyData(conn, segment, (int) w.length) == 1 ? tunnel_flush(tunnel)
-															 : PQerrorMessage(conn);
+	return PQputCopyData(conn, segment, (int) size) == 1 ? tunnel_flush(tunnel)
+														 : PQerrorMessage(conn);
 }
 
 /* Return the next channel in turn that has bytes to send, and credit; or NULL. */

@@ -8,12 +8,28 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
+#include "p2p_buf.h"
+
 #include "spokes/tunnel.h"
 #include "support/settings.h"
 
 /* A packet that is lost four times in a row waits for 1 + 2 + 4 + 8 retransmission timeouts. */
 #define RETRANSMISSION_TIMEOUTS 15
 #define MAX_EXTRA_US (120 * INT64CONST(1000000))
+
+size_t
+rp_segment_write(char segment[RP_SEGMENT_MAX_SIZE], RpSegmentKind kind, uint32 id,
+				 const void *bytes, size_t length)
+{
+	P2pWriter w;
+
+	p2p_writer_init(&w, segment, RP_SEGMENT_MAX_SIZE);
+	p2p_put_u8(&w, (uint8) kind);
+	p2p_put_u32(&w, id);
+	p2p_put_bytes(&w, bytes, length);
+	Assert(!w.overflow);
+	return w.length;
+}
 
 /* The retransmission timeout is that of RFC 6298, without its lower limit and its backoff. */
 int64

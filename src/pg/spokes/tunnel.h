@@ -35,6 +35,11 @@ typedef enum RpSegmentKind
 #define RP_SEGMENT_HEADER_SIZE 5
 /* Less than the least that libpq reads at once, so that each read completes a segment. */
 #define RP_SEGMENT_MAX_DATA 8000
+#define RP_SEGMENT_MAX_SIZE (RP_SEGMENT_HEADER_SIZE + RP_SEGMENT_MAX_DATA)
+
+/* Write a segment with at most RP_SEGMENT_MAX_DATA bytes to `segment`, and return its size. */
+size_t rp_segment_write(char segment[RP_SEGMENT_MAX_SIZE], RpSegmentKind kind, uint32 id,
+						const void *bytes, size_t length);
 
 /* Further links of the hub wait until a channel is closed. */
 #define RP_TUNNEL_CHANNELS 16

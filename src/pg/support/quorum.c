@@ -32,6 +32,19 @@ rp_list_next(const char **at, char name[NAMEDATALEN])
 	return true;
 }
 
+bool
+rp_list_has(const char *list, const char *wanted)
+{
+	char name[NAMEDATALEN];
+
+	while (rp_list_next(&list, name))
+	{
+		if (strcmp(name, wanted) == 0)
+			return true;
+	}
+	return false;
+}
+
 const char *
 rp_quorum_parse(const char *value, RpQuorum *quorum)
 {

@@ -34,5 +34,7 @@ const char *rp_quorum_parse(const char *value, RpQuorum *quorum);
  * Advances *at past the entry. Returns false at the end of the list.
  */
 bool rp_list_next(const char **at, char name[NAMEDATALEN]);
+/* Return whether such a list has this entry. */
+bool rp_list_has(const char *list, const char *wanted);
 
 #endif /* RP_QUORUM_H */

@@ -401,13 +401,5 @@ rp_settings_define(void)
 bool
 rp_peer_is_blocked(const char *name)
 {
-	const char *at = rp_unreachable_peers;
-	char blocked[NAMEDATALEN];
-
-	while (at != NULL && rp_list_next(&at, blocked))
-	{
-		if (strcmp(blocked, name) == 0)
-			return true;
-	}
-	return false;
+	return rp_unreachable_peers != NULL && rp_list_has(rp_unreachable_peers, name);
 }

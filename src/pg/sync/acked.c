@@ -70,21 +70,6 @@ member_seq(const RpNode *node, int slot, RpAckKind kind)
 	return acks->applied_seq;
 }
 
-/* Return whether replp2p.synchronous_nodes names a member. */
-static bool
-is_named(const RpMember *member)
-{
-	const char *at = rp_synchronous_nodes;
-	char name[NAMEDATALEN];
-
-	while (rp_list_next(&at, name))
-	{
-		if (strcmp(name, member->name) == 0)
-			return true;
-	}
-	return false;
-}
-
 /* Return how many names replp2p.synchronous_nodes has, without this node's own. */
 static int
 names_count(const RpMember *self)
@@ -112,7 +97,7 @@ acks_read(RpNode *node, RpAckKind kind, const RpQuorum *quorum, Acks *acks)
 
 		if (member->status == RP_MEMBER_ADMITTED &&
 			(quorum->kind == RP_QUORUM_NAMES
-				 ? is_named(member)
+				 ? rp_list_has(rp_synchronous_nodes, member->name)
 				 : kind == RP_ACK_STORED || member->role != RP_ROLE_RELAY))
 			candidates[n++] = slot;
 	}
