@@ -3454,6 +3454,98 @@ COMMENT ON COLUMN replp2p.tables.handler_function IS 'The conflict handler, and 
 COMMENT ON COLUMN replp2p.tables.merges IS 'Columns with a merge, and which one: {"stock": "counter"}.';
 
 --
+-- Feeds (src/pg/feeds)
+--
+
+CREATE FUNCTION replp2p.add_partner(partner name, role name DEFAULT NULL, dsn text DEFAULT NULL) RETURNS void
+LANGUAGE C AS 'MODULE_PATHNAME', 'rp_add_partner';
+COMMENT ON FUNCTION replp2p.add_partner(name, name, text) IS
+'add another group as a partner: with the role as which it connects, or with the dsn by which this group connects';
+
+CREATE FUNCTION replp2p.drop_partner(partner name) RETURNS void
+LANGUAGE C AS 'MODULE_PATHNAME', 'rp_drop_partner';
+COMMENT ON FUNCTION replp2p.drop_partner(name) IS
+'stop all feeds of a partner, and forget it; received rows stay';
+
+CREATE FUNCTION replp2p.send_table(partner name, relation regclass, filter jsonb DEFAULT NULL, columns text[] DEFAULT NULL) RETURNS void
+LANGUAGE C AS 'MODULE_PATHNAME', 'rp_send_table';
+COMMENT ON FUNCTION replp2p.send_table(name, regclass, jsonb, text[]) IS
+'let a partner receive a table, or some of its rows and columns';
+
+CREATE FUNCTION replp2p.receive_table(partner name, relation regclass, filter jsonb DEFAULT NULL) RETURNS void
+LANGUAGE C AS 'MODULE_PATHNAME', 'rp_receive_table';
+COMMENT ON FUNCTION replp2p.receive_table(name, regclass, jsonb) IS
+'make a table, or some of its rows, a read-only copy of what a partner sends';
+
+CREATE FUNCTION replp2p.stop_table(partner name, relation regclass) RETURNS void
+LANGUAGE C AS 'MODULE_PATHNAME', 'rp_stop_table';
+COMMENT ON FUNCTION replp2p.stop_table(name, regclass) IS
+'stop sending a table to a partner and receiving it from there; received rows stay, and become writable';
+
+CREATE FUNCTION replp2p.refresh_feed(partner name) RETURNS void
+LANGUAGE C AS 'MODULE_PATHNAME', 'rp_refresh_feed';
+COMMENT ON FUNCTION replp2p.refresh_feed(name) IS
+'compare all tables with a partner; in the receiving group, also continue a feed that has stopped';
+
+CREATE FUNCTION replp2p.set_feed_node(node_name name) RETURNS void
+LANGUAGE C AS 'MODULE_PATHNAME', 'rp_set_feed_node';
+COMMENT ON FUNCTION replp2p.set_feed_node(name) IS
+'choose the member that runs the feeds while the group has no leader';
+
+CREATE PROCEDURE replp2p.feed(INOUT message bytea)
+LANGUAGE C AS 'MODULE_PATHNAME', 'rp_feed';
+COMMENT ON PROCEDURE replp2p.feed(bytea) IS
+'answer one message of a partner; only the roles of partners can call it';
+
+CREATE FUNCTION replp2p.guard_received_rows() RETURNS trigger
+LANGUAGE C AS 'MODULE_PATHNAME', 'rp_guard_received_rows';
+COMMENT ON FUNCTION replp2p.guard_received_rows() IS
+'keeps clients from writing the rows that a partner sends; internal';
+
+CREATE FUNCTION replp2p.get_partners(OUT partner name, OUT role name, OUT dsn text, OUT feed_node name)
+RETURNS SETOF record LANGUAGE C AS 'MODULE_PATHNAME', 'rp_get_partners';
+COMMENT ON FUNCTION replp2p.get_partners() IS 'internal, see the view partners';
+CREATE VIEW replp2p.partners AS
+	SELECT * FROM replp2p.get_partners();
+COMMENT ON VIEW replp2p.partners IS 'the other groups with which this group has feeds';
+COMMENT ON COLUMN replp2p.partners.partner IS 'Name of the partner.';
+COMMENT ON COLUMN replp2p.partners.role IS 'Role as which it connects to this group.';
+COMMENT ON COLUMN replp2p.partners.dsn IS 'Connection string by which this group connects to it.';
+COMMENT ON COLUMN replp2p.partners.feed_node IS 'Member of this group that runs the feeds.';
+
+CREATE FUNCTION replp2p.get_feeds(OUT partner name, OUT direction text, OUT relation regclass, OUT filter jsonb,
+	OUT columns text[], OUT state text, OUT lag interval, OUT missing_columns text[], OUT error_message text,
+	OUT failing_since timestamptz)
+RETURNS SETOF record LANGUAGE C AS 'MODULE_PATHNAME', 'rp_get_feeds';
+COMMENT ON FUNCTION replp2p.get_feeds() IS 'internal, see the view feeds';
+CREATE VIEW replp2p.feeds AS
+	SELECT * FROM replp2p.get_feeds();
+COMMENT ON VIEW replp2p.feeds IS 'the tables that this group sends to its partners, or receives from them';
+COMMENT ON COLUMN replp2p.feeds.partner IS 'Name of the partner.';
+COMMENT ON COLUMN replp2p.feeds.direction IS 'send or receive.';
+COMMENT ON COLUMN replp2p.feeds.relation IS 'The table.';
+COMMENT ON COLUMN replp2p.feeds.filter IS 'Which rows; null for all.';
+COMMENT ON COLUMN replp2p.feeds.columns IS 'Which columns are sent; null for all.';
+COMMENT ON COLUMN replp2p.feeds.state IS 'current, starting, comparing, not sent (by the partner), not received (by the partner), late, failing, stopped, or elsewhere (another member runs it).';
+COMMENT ON COLUMN replp2p.feeds.lag IS 'Time since the last round on this node.';
+COMMENT ON COLUMN replp2p.feeds.missing_columns IS 'Columns that the partner sends, and the table lacks.';
+COMMENT ON COLUMN replp2p.feeds.error_message IS 'Why the last round has failed.';
+COMMENT ON COLUMN replp2p.feeds.failing_since IS 'Since when the rounds fail.';
+
+CREATE FUNCTION replp2p.get_waiting_rows(OUT partner name, OUT relation regclass, OUT key jsonb, OUT reason text,
+	OUT since timestamptz)
+RETURNS SETOF record LANGUAGE C AS 'MODULE_PATHNAME', 'rp_get_waiting_rows';
+COMMENT ON FUNCTION replp2p.get_waiting_rows() IS 'internal, see the view waiting_rows';
+CREATE VIEW replp2p.waiting_rows AS
+	SELECT * FROM replp2p.get_waiting_rows();
+COMMENT ON VIEW replp2p.waiting_rows IS 'the keys whose rows may differ from those of a partner, and are asked for again';
+COMMENT ON COLUMN replp2p.waiting_rows.partner IS 'Name of the partner.';
+COMMENT ON COLUMN replp2p.waiting_rows.relation IS 'The table.';
+COMMENT ON COLUMN replp2p.waiting_rows.key IS 'The key; null for a role that cannot read the table.';
+COMMENT ON COLUMN replp2p.waiting_rows.reason IS 'duplicate, filter, referenced, no partition, or unsettled (displaced or being merged at the sender).';
+COMMENT ON COLUMN replp2p.waiting_rows.since IS 'Since when it waits.';
+
+--
 -- Rights: other roles have only those that are listed here, whatever ALTER DEFAULT PRIVILEGES has given them.
 --
 
@@ -3588,6 +3680,9 @@ GRANT SELECT ON
 	replp2p.schema_turn,
 	replp2p.member_names
 	TO pg_monitor;
+GRANT EXECUTE ON ROUTINE replp2p.feed(bytea), replp2p.guard_received_rows() TO PUBLIC;	-- they check their caller
+GRANT EXECUTE ON FUNCTION replp2p.get_partners(), replp2p.get_feeds(), replp2p.get_waiting_rows() TO pg_monitor;
+GRANT SELECT ON replp2p.partners, replp2p.feeds, replp2p.waiting_rows TO pg_monitor;
 
 -- Last: fail with a clear error if the server's settings prevent replp2p from working.
 SELECT replp2p.check_prerequisites();

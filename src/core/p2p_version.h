@@ -53,6 +53,8 @@
 #define P2P_PROTOCOL_DELTAS 2
 /* From this version on, a member answers a request for sequence numbers (p2p_numbers.c). */
 #define P2P_PROTOCOL_NUMBER_REQUESTS 2
+/* From this version on, a group can have partners (p2p_feed.h). */
+#define P2P_PROTOCOL_FEEDS 2
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

@@ -34,6 +34,7 @@
 #include "optimizer/planner.h"
 #include "storage/ipc.h"
 
+#include "feeds/guard.h"
 #include "guard/delay.h"
 #include "guard/keyless.h"
 #include "guard/large_objects.h"
@@ -433,6 +434,7 @@ static const object_access_hook_type access_watchers[] = {
 	rp_local_objects_access,
 	rp_database_settings_access,
 	rp_ids_access,
+	rp_feed_access,
 };
 
 /* Return whether no watcher acts on an access. */

@@ -18,6 +18,7 @@
 #include "p2p_crypto.h"
 
 #include "hooks.h"
+#include "feeds/definitions.h"
 #include "leader/writable.h"
 #include "node/lifecycle/launcher.h"
 #include "node/lifecycle/standby.h"
@@ -50,6 +51,7 @@ _PG_init(void)
 	rp_settings_define();
 	rp_provider_install();
 	rp_writable_install();
+	rp_feed_labels_install();
 	if (!process_shared_preload_libraries_in_progress || IsBinaryUpgrade)
 		return;
 	rp_hooks_install();

@@ -17,6 +17,7 @@
 
 #include "compare/verify_progress.h"
 #include "exchange/refusals.h"
+#include "feeds/status.h"
 #include "leader/sessions.h"
 #include "membership/clones.h"
 #include "node/progress/acks.h"
@@ -73,6 +74,7 @@ typedef struct NodeSubjects
 	RpLastId last_id;
 	RpRefusals refusals;
 	RpAnchors anchors;
+	RpFeeds feeds;
 } NodeSubjects;
 
 typedef struct Subjects
@@ -114,6 +116,7 @@ static const NamedLock node_locks[] = {
 	{offsetof(NodeSubjects, placement.job.lock), "replp2p_placement"},
 	{offsetof(NodeSubjects, refusals.lock), "replp2p_refusals"},
 	{offsetof(NodeSubjects, anchors.lock), "replp2p_anchors"},
+	{offsetof(NodeSubjects, feeds.lock), "replp2p_feeds"},
 };
 
 /* The arrays with an entry for each process follow the last node. */
@@ -170,6 +173,7 @@ node_init(RpNode *node, NodeSubjects *subjects)
 	node->last_id = &subjects->last_id;
 	node->refusals = &subjects->refusals;
 	node->anchors = &subjects->anchors;
+	node->feeds = &subjects->feeds;
 
 	ConditionVariableInit(&node->progress->captured_cv);
 	ConditionVariableInit(&node->progress->applied_cv);
@@ -180,6 +184,7 @@ node_init(RpNode *node, NodeSubjects *subjects)
 	ConditionVariableInit(&node->repair->job.ended_cv);
 	ConditionVariableInit(&node->placement->filled_cv);
 	ConditionVariableInit(&node->placement->job.ended_cv);
+	ConditionVariableInit(&node->feeds->delivered_cv);
 }
 
 static void
@@ -220,6 +225,7 @@ node_reset(RpNode *node)
 	RESET(node->placement, job.lock, job.dboid);
 	RESET(node->refusals, lock, entries);
 	RESET(node->anchors, lock, origin);
+	RESET(node->feeds, lock, partners);
 	memset(&node->closure->phase, 0, sizeof(RpClosureState) - offsetof(RpClosureState, phase));
 	memset(node->hurry, 0, sizeof(*node->hurry));
 	memset(node->stats, 0, sizeof(*node->stats));

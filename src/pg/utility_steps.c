@@ -27,6 +27,7 @@
  */
 #include "postgres.h"
 
+#include "feeds/guard.h"
 #include "guard/delay.h"
 #include "guard/repack.h"
 #include "guard/rewrite.h"
@@ -90,7 +91,7 @@ static const TypeSteps steps_by_type[] = {
 		.outer = {rp_shell_copy_to_utility}},
 	{T_TruncateStmt,
 		.outer = {rp_targets_qualify_utility, rp_shell_truncate_utility},
-		.middle = {rp_write_guard_truncate_utility},
+		.middle = {rp_write_guard_truncate_utility, rp_feed_truncate_utility},
 		.inner = {rp_join_guard_truncate_utility, rp_deletes_truncate_utility}},
 
 	/* Tables, and what belongs to them */
@@ -147,7 +148,7 @@ static const TypeSteps steps_by_type[] = {
 		.inner = {rp_drops_database_utility}},
 	{T_RenameStmt,
 		.outer = {rp_one_server_database_utility},
-		.inner = {rp_drops_database_utility}},
+		.inner = {rp_feed_rename_utility, rp_drops_database_utility}},
 	{T_DropdbStmt,
 		.outer = {rp_one_server_database_utility},
 		.inner = {rp_drops_database_utility}},

@@ -89,6 +89,7 @@ rp_tracked_follow_up(RpNode *node)
 		done |= touched; /* displaced_follow.c waits until none is touched */
 		rp_displaced_keys_followed();
 		followed_seq = own_seq;
+		pg_atomic_write_u64(&node->progress->remerged_seq, own_seq);
 		left_over = false;
 		rp_backoff_reset(&retry);
 		last_error[0] = '\0';

@@ -41,6 +41,7 @@
 #include "schema/command.h"
 #include "schema/send/key_index.h"
 #include "sequences/alone.h"
+#include "tables/placement_label.h"
 
 #define KEPT_SCHEMA "former_group"
 
@@ -120,12 +121,28 @@ remains_read(Remains *found)
 						NULL, 0);
 }
 
+/* The received rows stay, and become writable. The labels go with all others. */
+static void
+feeds_remove(void)
+{
+	ListCell *cell;
+
+	foreach(cell, rp_catalog_oids("SELECT tgrelid FROM pg_trigger WHERE tgparentid = 0"
+								  " AND tgname = 'replp2p_received'"
+								  " AND tgfoid = to_regproc('replp2p.guard_received_rows')"))
+		command_run(
+			psprintf("DROP TRIGGER replp2p_received ON %s", rp_relation_name(lfirst_oid(cell))));
+	if (rp_labeled_objects("replp2p_partners") != NIL)
+		command_run("DROP SCHEMA IF EXISTS " RP_FEEDS_SCHEMA " CASCADE");
+}
+
 void
 rp_uninstall_read_utility(RpUtilityCall *call)
 {
 	if (rp_command_drops_extension(call->planned->utilityStmt))
 	{
 		remains_read(remains);
+		feeds_remove();
 		/* otherwise the DROP would fail, or remove the defaults that call next_id() */
 		if (remains->first_id[0] != '\0')
 		{

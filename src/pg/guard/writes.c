@@ -75,7 +75,10 @@ client_is_refused(void)
 void
 rp_own_table_check(Oid relid)
 {
-	if (!superuser() && OidIsValid(relid) && get_rel_namespace(relid) == rp_schema_oid())
+	Oid schema = !superuser() && OidIsValid(relid) ? get_rel_namespace(relid) : InvalidOid;
+
+	if (OidIsValid(schema) &&
+		(schema == rp_schema_oid() || schema == get_namespace_oid(RP_FEEDS_SCHEMA, true)))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("permission denied for table %s", get_rel_name(relid)),
 				errdetail("Only superusers can write to the tables of replp2p."));
@@ -200,9 +203,8 @@ tree_check(Oid relid)
 		table_check(lfirst_oid(cell));
 }
 
-/* Return the OIDs of all tables that a TRUNCATE empties. */
-static List *
-truncated_tables(const TruncateStmt *truncate)
+List *
+rp_truncated_tables(const TruncateStmt *truncate)
 {
 	List *tables = NIL;
 	List *more;
@@ -383,7 +385,7 @@ rp_write_guard_truncate_utility(RpUtilityCall *call)
 	bool must_check = is_refused || (rp_in_worker && rp_is_users_statement(call->query, first));
 	ListCell *cell;
 
-	foreach(cell, truncated_tables(truncate))
+	foreach(cell, rp_truncated_tables(truncate))
 	{
 		target_check(lfirst_oid(cell), false);
 		if (must_check)

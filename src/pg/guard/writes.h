@@ -39,6 +39,8 @@ void rp_trigger_guard_utility(RpUtilityCall *call);
  */
 void rp_write_guard_started(QueryDesc *query, int eflags);
 
+/* Return the OIDs of all tables that a TRUNCATE empties. Takes no lock. */
+List *rp_truncated_tables(const TruncateStmt *truncate);
 /* Return the tables that this transaction has locked for writing, except system catalogs. */
 List *rp_written_tables(void);
 

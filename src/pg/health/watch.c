@@ -30,6 +30,7 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "feeds/worker.h"
 #include "health/check_password.h"
 #include "health/check_profile.h"
 #include "health/check_schemas.h"
@@ -193,6 +194,7 @@ watch_run(Watch *watch)
 	MemoryContextSwitchTo(watch->run);
 	rp_health_run_begin(&run, node, rp_node_view(), watch->run);
 	/* before the checks, which can take long */
+	rp_feed_worker_start(node);
 	places_due = run.view != NULL && rp_placement_start(node, run.view);
 	for (const RpCheck *check = rp_checks; run.view != NULL && check->name != NULL; check++)
 	{

@@ -25,7 +25,6 @@
 #include "leader/sessions.h"
 #include "leader/statement.h"
 #include "node/progress/progress.h"
-#include "node/progress/released.h"
 #include "node/status/faults.h"
 #include "node/workers/worker.h"
 #include "query/catalog.h"
@@ -175,23 +174,6 @@ follower_step(void)
 	return is_done;
 }
 
-/* Return whether the leader is off, and this node has applied all its transactions. */
-static bool
-leader_is_past(RpNode *node)
-{
-	RpOutcome *outcome = rp_outcome(node);
-	P2pConfiguration *config = &outcome->record.config;
-	P2pVector applied;
-	bool is_past;
-
-	rp_vector_captured(node, &applied);
-	rp_released_strip(node, &config->cuts);
-	is_past = config->term != 0 && p2p_record_is_off(&outcome->record) &&
-			  p2p_vector_covers(&applied, &config->cuts);
-	pfree(outcome);
-	return is_past;
-}
-
 /* A new leader must get this release. So it counts as a client's commit, for which that waits. */
 static void
 sequence_release(void *relation)
@@ -200,7 +182,7 @@ sequence_release(void *relation)
 	rp_session()->is_committing = true;
 	pg_memory_barrier();
 	if (rp_election(rp_node_current()).state != P2P_ELECTION_FREE ||
-		!leader_is_past(rp_node_current()))
+		!rp_leader_is_past(rp_node_current()))
 		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 				errmsg_internal("the group has a leader again"));
 }
@@ -214,7 +196,7 @@ free_step(RpNode *node)
 
 	foreach(cell, rp_led_all())
 	{
-		if (!leader_is_past(node))
+		if (!rp_leader_is_past(node))
 			return false;
 		if (sequence_try(sequence_release, lfirst_oid(cell)))
 			rp_ids_switch(node);

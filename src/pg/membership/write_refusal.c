@@ -175,7 +175,7 @@ leader_refusal(RpNode *node)
 		return NULL;
 	if (rp_must_hide_tables(node, election))
 		return &of_former_leader;
-	if (rp_in_worker)
+	if (rp_in_worker && !rp_worker_is(RP_WORKER_FEED))
 		return NULL;
 	if (!p2p_election_leads(election.state))
 		return &of_follower;

@@ -98,6 +98,7 @@ typedef enum RpWorkerKind
 	RP_WORKER_SWEEP,  /* removes the slot, origins and files of a former node */
 	RP_WORKER_HEALTH, /* runs the health checks that are reported to other members */
 	RP_WORKER_LEADER, /* takes part in the election, if the group has a leader */
+	RP_WORKER_FEED,   /* runs the rounds of feeds, if the group has partners */
 	RP_WORKER_KINDS
 } RpWorkerKind;
 
@@ -216,6 +217,7 @@ typedef struct RpNode
 	struct RpLastId *last_id;                 /* sequences/next_id.h */
 	struct RpRefusals *refusals;              /* exchange/refusals.h */
 	struct RpAnchors *anchors;                /* anchors.h */
+	struct RpFeeds *feeds;                    /* feeds/status.h */
 
 	/*
 	 * The fields above stay valid when the entry passes to another node, so a process may use them
@@ -276,6 +278,8 @@ typedef struct RpNode
 	 * that it has had no such contact yet.
 	 */
 	pg_atomic_uint64 majority_until_us;
+
+	pg_atomic_uint32 has_partners; /* 1 = the launcher runs the feed worker, which clears it */
 
 	RpWorkerEntry workers[RP_WORKER_KINDS];
 	RpMember members[RP_MAX_MEMBERS];

@@ -57,16 +57,12 @@
 #include "tables/tables.h"
 #include "versions/xid_versions.h"
 
-/* A node that has just started or joined needs a moment to learn the group's protocol version. */
-#define PROTOCOL_WAIT_US (5 * USECS_PER_SEC)
-#define PROTOCOL_POLL_MS 20
 
 PG_FUNCTION_INFO_V1(rp_set_conflict_handler);
 PG_FUNCTION_INFO_V1(rp_set_column_merge);
 PG_FUNCTION_INFO_V1(rp_get_table_handlers);
 
 static RpNode *node_active_required(void);
-static void by_column_protocol_required(RpNode *node);
 static Relation table_required(Oid relid, LOCKMODE mode);
 static void function_required(Oid function, Relation rel);
 static AttrNumber column_required(Relation rel, const char *column, RpMergeKind merge);
@@ -101,7 +97,7 @@ rp_set_conflict_handler(PG_FUNCTION_ARGS)
 						"replp2p.conflict)')."));
 
 	if (kind == RP_BY_COLUMN)
-		by_column_protocol_required(node);
+		rp_protocol_required(node, P2P_PROTOCOL_BY_COLUMN, "handler by_column");
 	rel = table_required(relid, kind == RP_BY_COLUMN ? AccessExclusiveLock : ShareRowExclusiveLock);
 	if (kind == RP_CUSTOM)
 	{
@@ -167,24 +163,6 @@ node_active_required(void)
 				errhint("Call replp2p.wait_for_ready() first, or call this function on another "
 						"node."));
 	return node;
-}
-
-/* ERROR unless all members know by_column. Any other one could apply nothing more of this node. */
-static void
-by_column_protocol_required(RpNode *node)
-{
-	int64 deadline_us = rp_monotonic_us() + PROTOCOL_WAIT_US;
-
-	while (rp_protocol_group(node) < P2P_PROTOCOL_BY_COLUMN)
-	{
-		if (rp_monotonic_us() >= deadline_us)
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("handler by_column needs protocol version %d", P2P_PROTOCOL_BY_COLUMN),
-					errdetail("The group uses version %d.", rp_protocol_group(node)),
-					errhint("Update replp2p on all members, and run ALTER EXTENSION replp2p "
-							"UPDATE. See the column protocol of replp2p.stat_members."));
-		rp_pause(PROTOCOL_POLL_MS, RP_WAIT_PEER);
-	}
 }
 
 /*

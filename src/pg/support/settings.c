@@ -36,6 +36,7 @@ int rp_max_lag_ms = -1;
 int rp_leader_lease_ms = 3000;
 int rp_leader_priority = 1;
 int rp_change_timeout_ms = 10000;
+int rp_feed_interval_ms = 1000;
 int rp_conflict_warning = 1000;
 int rp_apply_workers = 24;
 int rp_join_workers = 2;
@@ -138,6 +139,8 @@ static const IntSetting int_settings[] = {
 	 "Maximum time that code of a table's owner may take when one change is applied. 0 disables "
 	 "the limit.",
 	 &rp_change_timeout_ms, 0, INT_MAX, GUC_UNIT_MS},
+	{"replp2p.feed_interval", "Time between two rounds with a partner to which this group connects.",
+	 &rp_feed_interval_ms, 10, 3600 * 1000, GUC_UNIT_MS},
 	{"replp2p.blocker_timeout",
 	 "Time after which a session that blocks changes of other nodes is terminated, if it is idle "
 	 "in a transaction. 0 disables this.",

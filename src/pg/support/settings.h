@@ -12,6 +12,8 @@
 #include "postgres.h"
 
 #define RP_SCHEMA "replp2p"
+/* The schema with the state of feeds (feeds/state.c). */
+#define RP_FEEDS_SCHEMA "replp2p_feeds"
 
 /* Maximum number of databases that can be nodes (postmaster, default 4). */
 extern int rp_max_databases;
@@ -48,6 +50,8 @@ extern int rp_leader_lease_ms;
 extern int rp_leader_priority;
 /* Time limit for a table owner's code per applied change. 0 = none (sighup, default 10000). */
 extern int rp_change_timeout_ms;
+/* Time between two rounds of a feed (sighup, default 1000). */
+extern int rp_feed_interval_ms;
 /* Conflicts per hour above which health() warns. 0 = never (sighup, default 1000). */
 extern int rp_conflict_warning;
 /* Number of processes that copy tables during a join (sighup, default 2). */

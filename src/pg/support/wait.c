@@ -40,6 +40,7 @@ static const char *const names[RP_WAITS] = {
 	[RP_WAIT_RETRY] = "Replp2pRetry",
 	[RP_WAIT_THROTTLE] = "Replp2pThrottle",
 	[RP_WAIT_FLOW_CONTROL] = "Replp2pFlowControl",
+	[RP_WAIT_FEED_MAIN] = "Replp2pFeedMain",
 };
 
 /* If the server has no names for our events, these say more than "Extension". */

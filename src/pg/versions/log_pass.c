@@ -71,6 +71,8 @@ struct RpLogPass
 	bool wants_void;   /* visit only the void transactions */
 	bool ignores_fate; /* no change counts as void */
 	bool as_sent;      /* its tables are not translated */
+	bool wants_values; /* it also visits VALUES */
+	bool wants_stamp;  /* it ends where only_seq begins */
 	bool is_void;      /* the present batch */
 	RpPassItem item;   /* version and number continue from item to item */
 	RpLogReader *log;
@@ -111,6 +113,7 @@ List *rp_pass_unread = NIL;
 static RpLogPass *pass_create(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit,
 							  void *arg);
 static bool pass_seek_oldest(RpLogPass *pass);
+static bool pass_seek_near(RpLogPass *pass, uint64 seq);
 static void pass_look(RpLogPass *pass);
 static P2pStatus pass_batches(RpLogPass *pass, uint64 limit_seq);
 static void pass_body(RpLogPass *pass, const P2pBlock *body);
@@ -179,7 +182,7 @@ whole_run(RpLogPass *pass, uint64 limit_seq)
 	pass->until_seq = limit_seq;
 	pass->whole = true;
 	rp_log_read_kept(pass->log);
-	pass->positioned = readable >= limit_seq && rp_log_seek(pass->log, pass->seq, 0, false);
+	pass->positioned = readable >= limit_seq && pass_seek_near(pass, pass->seq + 1);
 	if (pass->positioned)
 		is_whole = rp_pass_run(pass, readable) >= limit_seq && !pass->enough;
 	MemoryContextSwitchTo(old);
@@ -213,6 +216,36 @@ rp_log_pass_as_sent(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, 
 
 	pass->as_sent = true;
 	return whole_run(pass, limit_seq);
+}
+
+bool
+rp_log_pass_with_values(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit,
+				   void *arg)
+{
+	RpLogPass *pass = whole_create(node, slot, after_seq, visit, arg);
+
+	pass->wants_values = pass->as_sent = true;
+	return whole_run(pass, limit_seq);
+}
+
+P2pStamp
+rp_log_stamp(RpNode *node, int slot, uint64 seq)
+{
+	RpLogPass *pass = whole_create(node, slot, seq - 1, NULL, NULL);
+	MemoryContext context = GetMemoryChunkContext(pass);
+	MemoryContext old = MemoryContextSwitchTo(context);
+	uint64 readable = rp_log_extent(node, slot).readable_seq;
+	P2pStamp stamp;
+
+	pass->until_seq = pass->only_seq = seq;
+	pass->wants_stamp = pass->ignores_fate = pass->as_sent = true;
+	rp_log_read_kept(pass->log);
+	pass->positioned = readable >= seq && pass_seek_near(pass, seq);
+	(void) rp_pass_run(pass, readable);
+	stamp = pass->enough ? pass->item.version.stamp : 0;
+	MemoryContextSwitchTo(old);
+	MemoryContextDelete(context);
+	return stamp;
 }
 
 bool
@@ -529,6 +562,7 @@ pass_transaction(RpLogPass *pass, const P2pBegin *begin)
 	pass->item.version = (RpSlotVersion) {(uint16) pass->slot, begin->seq, begin->stamp};
 	pass->item.xid = begin->xid;
 	pass->item.number = 0;
+	pass->enough |= pass->wants_stamp && begin->seq == pass->only_seq;
 }
 
 static bool
@@ -551,7 +585,7 @@ pass_change(RpLogPass *pass)
 
 	item->number++;
 	/* VALUES change no version */
-	if (raw->tag == P2P_TAG_VALUES || item->version.seq <= pass->seq ||
+	if ((raw->tag == P2P_TAG_VALUES && !pass->wants_values) || item->version.seq <= pass->seq ||
 		item->version.seq > pass->until_seq || change_is_void(pass) != pass->wants_void ||
 		(pass->only_seq != 0 && item->version.seq != pass->only_seq))
 		return;
@@ -573,9 +607,9 @@ pass_change(RpLogPass *pass)
 		item->table = pass->tables[raw->relno];
 		if (item->table->translation != NULL && item->table->translation->is_reloaded)
 			return; /* a TRUNCATE has followed */
-		if (raw->has_old)
+		if (raw->has_old && raw->tag != P2P_TAG_VALUES)
 			item->old_values = pass->reader.old_values;
-		if (raw->tag != P2P_TAG_DELETE)
+		if (raw->tag != P2P_TAG_DELETE && raw->tag != P2P_TAG_VALUES)
 			item->new_values = pass->reader.new_values;
 	}
 	if (!pass->visit(item, pass->arg))

@@ -136,14 +136,15 @@ bucket_lower(RpNode *node, uint32 bucket, XLogRecPtr lsn)
 }
 
 /*
- * Return whether this is a worker of ours that publishes no deletes, as join/differences/resend.c
- * does.
+ * Return whether this is a worker of ours that publishes no deletes. join/differences/resend.c and
+ * feeds/write_rows.c do publish some.
  */
 static bool
 is_exempt(void)
 {
 	return rp_in_worker &&
-		   (replorigin_session_origin != InvalidRepOriginId || !rp_worker_is(RP_WORKER_JOIN));
+		   (replorigin_session_origin != InvalidRepOriginId ||
+			!(rp_worker_is(RP_WORKER_JOIN) || rp_worker_is(RP_WORKER_FEED)));
 }
 
 /* Announce that this transaction may delete from a table, or from any table (InvalidOid). */

@@ -11,6 +11,7 @@
 #include "node/identity.h"
 #include "node/progress/leadership.h"
 #include "node/progress/progress.h"
+#include "node/progress/released.h"
 #include "node/progress/sync_state.h"
 #include "support/monotonic.h"
 #include "support/small_file.h"
@@ -311,4 +312,20 @@ rp_free_term(RpNode *node)
 
 	pfree(outcome);
 	return term;
+}
+
+bool
+rp_leader_is_past(RpNode *node)
+{
+	RpOutcome *outcome = rp_outcome(node);
+	P2pConfiguration *config = &outcome->record.config;
+	P2pVector applied;
+	bool is_past;
+
+	rp_vector_captured(node, &applied);
+	rp_released_strip(node, &config->cuts);
+	is_past = config->term != 0 && p2p_record_is_off(&outcome->record) &&
+			  p2p_vector_covers(&applied, &config->cuts);
+	pfree(outcome);
+	return is_past;
 }

@@ -156,6 +156,8 @@ void rp_ids_switch(RpNode *node);
 /* Stop leading. This needs no disk, and raises no error. */
 void rp_leadership_resign(RpNode *node);
 
+/* Return whether the leader is off, and this node has applied all its transactions. */
+bool rp_leader_is_past(RpNode *node);
 /* Return the term since which the group has no leader, or PG_UINT64_MAX if it has one. */
 uint64 rp_free_term(RpNode *node);
 

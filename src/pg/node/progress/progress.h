@@ -131,6 +131,11 @@ typedef struct RpProgress
 	 * (sequences/marks.c). Writers: that worker sets it, and capture clears it.
 	 */
 	pg_atomic_uint32 marks_current;
+	/*
+	 * The rows of tracked tables that the own transactions up to this seq have written are merged
+	 * (conflict/tracked_follow.c). Writer: apply.
+	 */
+	pg_atomic_uint64 remerged_seq;
 	/* The number of xids in the newest catalog snapshot of decoding. Writer: capture. */
 	pg_atomic_uint32 snapshot_xids;
 	/*

@@ -56,6 +56,7 @@ static const char *const kind_names[] = {
 	[RP_EVENT_CRITICAL] = "critical",
 	[RP_EVENT_RESOLVED] = "resolved",
 	[RP_EVENT_NOTE] = "note",
+	[RP_EVENT_FEED] = "feed",
 };
 
 /* An event that waits for the commit of the current transaction. */

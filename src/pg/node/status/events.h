@@ -52,7 +52,8 @@ typedef enum RpEventKind
 	RP_EVENT_TURN_FORCED,
 	RP_EVENT_CRITICAL,
 	RP_EVENT_RESOLVED,
-	RP_EVENT_NOTE
+	RP_EVENT_NOTE,
+	RP_EVENT_FEED
 } RpEventKind;
 
 /* An event without its message. Unused fields are zero. */

@@ -31,6 +31,12 @@
 #include "node/status/protocol.h"
 #include "node/workers/worker.h"
 #include "query/catalog.h"
+#include "support/monotonic.h"
+#include "support/wait.h"
+
+/* A node that has just started or joined needs a moment to learn the group's protocol version. */
+#define AGREEMENT_US (5 * USECS_PER_SEC)
+#define AGREEMENT_POLL_MS 20
 
 PG_FUNCTION_INFO_V1(rp_get_protocol_versions);
 
@@ -83,6 +89,41 @@ rp_protocol_agree(RpNode *node)
 	node->contacts->protocol = Max(node->contacts->protocol, least);
 	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
+}
+
+char *
+rp_members_not_reading(RpNode *node, uint8 version)
+{
+	StringInfo names = makeStringInfo();
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	for (int slot = 0; slot < node->nmembers; slot++)
+	{
+		if (node->members[slot].status == RP_MEMBER_ADMITTED &&
+			node->contacts->members[slot].reads < version)
+			appendStringInfo(names, "%s%s", names->len > 0 ? ", " : "", node->members[slot].name);
+	}
+	LWLockRelease(&node->contacts->lock);
+	LWLockRelease(&node->lock);
+	return names->data;
+}
+
+void
+rp_protocol_required(RpNode *node, uint8 version, const char *feature)
+{
+	int64 deadline_us = rp_monotonic_us() + AGREEMENT_US;
+
+	while (rp_protocol_group(node) < version)
+	{
+		if (rp_monotonic_us() >= deadline_us)
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("%s needs protocol version %d on all members", feature, version),
+					errdetail("These have not said that they are updated: %s.",
+							  rp_members_not_reading(node, version)),
+					errhint("Update replp2p there, and run ALTER EXTENSION replp2p UPDATE."));
+		rp_pause(AGREEMENT_POLL_MS, RP_WAIT_PEER);
+	}
 }
 
 bool

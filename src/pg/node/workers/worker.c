@@ -113,6 +113,8 @@ rp_worker_name(RpWorkerKind kind)
 			return "health";
 		case RP_WORKER_LEADER:
 			return "leader";
+		case RP_WORKER_FEED:
+			return "feed";
 		case RP_WORKER_KINDS:
 			break;
 	}
@@ -390,7 +392,7 @@ rp_worker_wait(RpNode *node, RpWorkerKind kind, long timeout_ms)
 		[RP_WORKER_CAPTURE] = RP_WAIT_CAPTURE_MAIN, [RP_WORKER_GOSSIP] = RP_WAIT_GOSSIP_MAIN,
 		[RP_WORKER_APPLY] = RP_WAIT_APPLY_MAIN,     [RP_WORKER_JOIN] = RP_WAIT_JOIN_MAIN,
 		[RP_WORKER_HEALTH] = RP_WAIT_HEALTH_MAIN,   [RP_WORKER_SWEEP] = RP_WAIT_RETRY,
-		[RP_WORKER_LEADER] = RP_WAIT_ELECTION,
+		[RP_WORKER_LEADER] = RP_WAIT_ELECTION, [RP_WORKER_FEED] = RP_WAIT_FEED_MAIN,
 	};
 	int events = WL_LATCH_SET | WL_EXIT_ON_PM_DEATH;
 
@@ -541,6 +543,13 @@ rp_worker_allow(RpNode *node, RpWorkerKind kind)
 	node->workers[kind].renews = true;
 	LWLockRelease(&node->lock);
 	rp_worker_retry_now(node, kind);
+}
+
+void
+rp_feed_worker_want(RpNode *node)
+{
+	if (pg_atomic_exchange_u32(&node->has_partners, 1) == 0)
+		rp_launcher_wake();
 }
 
 void

@@ -94,6 +94,7 @@ PGDLLEXPORT void rp_finder_main(Datum connect_to);
 PGDLLEXPORT void rp_address_main(Datum dboid);
 PGDLLEXPORT void rp_health_main(Datum dboid);
 PGDLLEXPORT void rp_leader_main(Datum dboid);
+PGDLLEXPORT void rp_feed_main(Datum dboid);
 PGDLLEXPORT void rp_sync_main(Datum unused);
 /* Main functions of the parallel workers. The apply worker starts them. */
 PGDLLEXPORT void rp_parallel_main(Datum dboid);
@@ -172,6 +173,9 @@ void rp_worker_log_note(const ErrorData *error);
 void rp_worker_stop(RpNode *node, RpWorkerKind kind);
 /* Let the launcher start that worker again. */
 void rp_worker_allow(RpNode *node, RpWorkerKind kind);
+
+/* Let the launcher run the feed worker, until that finds that the group has no partners. */
+void rp_feed_worker_want(RpNode *node);
 
 /* Let the launcher start a worker that has failed, without the usual delay. */
 void rp_worker_retry_now(RpNode *node, RpWorkerKind kind);

@@ -1,0 +1,428 @@
+/*
+ * answer.c
+ *	  The sender's half of a round.
+ *
+ *	  1  Lock the tables that the request names, and that are sent to this partner.
+ *	  2  Take a snapshot that covers the position (position.c).
+ *	  3  Find the keys that have changed since the position (changes.c).
+ *	  4  For these, and for the keys that the receiver asks for, send the row of the snapshot, or
+ *		 that there is none. Add the piece of a comparison (comparison.c).
+ *
+ * Values never come from the logs, so conflicts are resolved already. Each row passes the filter
+ * in read_rows.c. A key that the filter does not cover gets the same entry as a key without a row.
+ *
+ * The worker runs this for a partner to which it connects, and a backend for the other partners.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/memutils.h"
+#include "utils/snapmgr.h"
+
+#include "feeds/answer.h"
+#include "feeds/changes.h"
+#include "feeds/read_rows.h"
+#include "feeds/status.h"
+#include "membership/majority.h"
+#include "node/progress/progress.h"
+
+#define MAX_ASKS 10000
+
+/* A table of the request. changes.table is NULL if the table is not sent. */
+typedef struct Asked
+{
+	P2pFeedAsk ask;
+	P2pFeedPart part;
+	RpTableChanges changes;
+	StringInfoData entries;
+	StringInfoData listed;
+} Asked;
+
+/* The bytes that one kind of entries may still have. An entry is added while any are left. */
+typedef struct Allowance
+{
+	int64 bytes;
+	int keys;
+} Allowance;
+
+typedef struct Answering
+{
+	Asked *asked; /* the table whose entries are being written */
+	Allowance changed;
+	Allowance waiting;
+	Allowance piece;
+	MemoryContext row_memory;
+} Answering;
+
+static bool
+allows(const Allowance *allowance)
+{
+	return allowance->bytes > 0 && allowance->keys > 0;
+}
+
+static void
+spend(Allowance *allowance, size_t bytes)
+{
+	allowance->bytes -= (int64) bytes;
+	allowance->keys--;
+}
+
+/* Append the entry of a key, unless the receiver's row has the hash `known`, which may be NULL. */
+static void
+key_answer(Answering *answering, P2pFeedEntry entry, const uint64 *known, Allowance *allowance)
+{
+	MemoryContext old = MemoryContextSwitchTo(answering->row_memory);
+	Asked *asked = answering->asked;
+	RpFeedTable *table = asked->changes.table;
+	RpLeaf *leaf = rp_feed_row_find(table, entry.key);
+
+	entry.has_row = leaf != NULL;
+	if (entry.has_row)
+		entry.row = rp_feed_row_encode(table, leaf, leaf->row);
+	if (known != NULL &&
+		*known == (entry.has_row ? rp_feed_row_hash(asked->part.digest, entry.row) : 0))
+		spend(allowance, 0);
+	else
+	{
+		RP_WIRE_PUT(&asked->entries, p2p_put_feed_entry, &entry);
+		spend(allowance, entry.key.length + entry.row.length);
+	}
+	MemoryContextSwitchTo(old);
+	MemoryContextReset(answering->row_memory);
+}
+
+/* If the rows are too many, a comparison sends all of them, so none is sent now. */
+static void
+changed_answer(Answering *answering)
+{
+	Asked *asked = answering->asked;
+	Allowance before = answering->changed;
+	const ListCell *cell;
+
+	foreach(cell, asked->changes.keys)
+	{
+		const RpChangedKey *changed = lfirst(cell);
+
+		if (!allows(&answering->changed))
+		{
+			asked->changes = (RpTableChanges) {asked->changes.table, .compares = true};
+			resetStringInfo(&asked->entries);
+			answering->changed = before;
+			return;
+		}
+		asked->changes.table->last_leaf = changed->leaf;
+		key_answer(answering, (P2pFeedEntry) {false, changed->is_unsettled, changed->key}, NULL,
+				   &answering->changed);
+	}
+}
+
+static void
+waiting_answer(Answering *answering)
+{
+	P2pReader r = rp_block_reader(answering->asked->ask.waiting);
+
+	while (rp_wire_continues(&r) && allows(&answering->waiting))
+	{
+		P2pFeedEntry entry = {0};
+
+		p2p_get_feed_key(&r, &entry.key);
+		if (!rp_changes_have(&answering->asked->changes, entry.key))
+			key_answer(answering, entry, NULL, &answering->waiting);
+	}
+}
+
+static void
+keys_check(Answering *answering)
+{
+	Asked *asked = answering->asked;
+	P2pReader r = rp_block_reader(asked->ask.piece);
+
+	for (; rp_wire_continues(&r) && allows(&answering->piece); asked->part.checked++)
+	{
+		P2pFeedEntry entry = {0};
+		uint64 hash;
+
+		p2p_get_feed_key(&r, &entry.key);
+		hash = p2p_get_u64(&r);
+		if (!rp_changes_have(&asked->changes, entry.key))
+			key_answer(answering, entry, &hash, &answering->piece);
+	}
+}
+
+/* An RpWalkVisit for the steps LIST and COPY. */
+static bool
+row_add(RpFeedTable *table, RpLeaf *leaf, void *arg)
+{
+	Answering *answering = arg;
+	Asked *asked = answering->asked;
+	P2pFeedEntry entry = {true, false, rp_feed_key_encode(table, leaf, leaf->row)};
+
+	if (asked->ask.step == P2P_STEP_LIST)
+		RP_WIRE_PUT(&asked->listed, p2p_put_feed_key, &entry.key);
+	else if (!rp_changes_have(&asked->changes, entry.key))
+	{
+		entry.row = rp_feed_row_encode(table, leaf, leaf->row);
+		RP_WIRE_PUT(&asked->entries, p2p_put_feed_entry, &entry);
+	}
+	spend(&answering->piece, entry.key.length + entry.row.length);
+	return allows(&answering->piece);
+}
+
+static void
+table_answer(Answering *answering, Asked *asked)
+{
+	P2pFeedPart *part = &asked->part;
+
+	answering->asked = asked;
+	initStringInfo(&asked->entries);
+	initStringInfo(&asked->listed);
+	changed_answer(answering);
+	waiting_answer(answering);
+	part->step = allows(&answering->piece) ? asked->ask.step : P2P_STEP_NONE;
+	if (part->step == P2P_STEP_CHECK)
+		keys_check(answering);
+	else if (part->step != P2P_STEP_NONE)
+	{
+		part->cursor = asked->ask.piece;
+		part->is_last = rp_feed_rows_walk(asked->changes.table, &part->cursor, row_add, answering);
+	}
+	part->compares = asked->changes.compares;
+	part->entries = rp_block_of(&asked->entries);
+	part->listed = rp_block_of(&asked->listed);
+}
+
+/* Decode the tables of a request, and hash what determines which changes concern them. */
+static List *
+asks_read(const P2pFeedMessage *request, uint8 *hash, bool *is_busy)
+{
+	List *asks = NIL;
+
+	rp_digest_add(hash, request->position.bytes, request->position.length);
+	for (P2pReader r = rp_block_reader(request->tables); rp_wire_continues(&r);)
+	{
+		Asked *asked = palloc0_object(Asked);
+
+		p2p_get_feed_ask(&r, &asked->ask);
+		if (list_length(asks) == MAX_ASKS)
+			rp_wire_refuse();
+		asked->part = (P2pFeedPart) {asked->ask.schema, asked->ask.table, P2P_PART_NOT_SENT};
+		rp_digest_add(hash, asked->ask.schema.bytes, asked->ask.schema.length);
+		rp_digest_add(hash, asked->ask.table.bytes, asked->ask.table.length);
+		rp_digest_add(hash, asked->ask.digest, sizeof(asked->ask.digest));
+		*is_busy |= asked->ask.step != P2P_STEP_NONE || asked->ask.waiting.length > 0;
+		asks = lappend(asks, asked);
+	}
+	return asks;
+}
+
+/* Open a table if it is sent, and choose the outcome of its part. */
+static void
+asked_open(Asked *asked, const RpPartner *partner, const RpFeed *feed)
+{
+	RpFeedTable *table = feed != NULL ? rp_feed_table_open(feed, AccessShareLock) : NULL;
+
+	asked->changes.table = table;
+	if (table == NULL)
+		return;
+	rp_feed_columns_choose(table);
+	rp_feed_table_digest(table, partner->id, asked->part.digest);
+	if (memcmp(asked->part.digest, asked->ask.digest, P2P_FEED_DIGEST_SIZE) != 0)
+	{
+		asked->part.outcome = P2P_PART_DESCRIBED;
+		asked->part.columns = rp_feed_columns_describe(table);
+		return;
+	}
+	asked->part.outcome = P2P_PART_ROWS;
+	if (asked->ask.ignored.length != (size_t) table->nsent)
+		rp_wire_refuse();
+	for (int i = 0; i < table->nsent; i++)
+		table->columns[i].is_ignored = asked->ask.ignored.bytes[i] != 0;
+}
+
+static void
+tables_open(RpNode *node, const RpPartner *partner, const List *asks)
+{
+	List *unasked = list_copy(partner->feeds[RP_SEND]);
+	const ListCell *cell;
+
+	foreach(cell, asks)
+	{
+		Asked *asked = lfirst(cell);
+		const RpFeed *feed = rp_feed_find(unasked, asked->ask.schema, asked->ask.table);
+
+		asked_open(asked, partner, feed);
+		unasked = list_delete_ptr(unasked, unconstify(RpFeed *, feed));
+	}
+	rp_feed_status_unasked(node, partner, unasked);
+}
+
+static void
+tables_close(const List *asks)
+{
+	const ListCell *cell;
+
+	foreach(cell, asks)
+	{
+		if (((Asked *) lfirst(cell))->changes.table != NULL)
+			rp_feed_table_close(((Asked *) lfirst(cell))->changes.table);
+	}
+}
+
+/* Fill in the parts, and the flags of the answer. */
+static void
+parts_make(RpNode *node, RpSpan *span, const List *asks, P2pFeedMessage *answer)
+{
+	static const uint8 no_digest[P2P_FEED_DIGEST_SIZE];
+	Answering answering = {NULL,
+						   {answer->budget, PG_INT32_MAX},
+						   {answer->budget / 4, RP_PIECE_KEYS},
+						   {answer->budget / 4, RP_PIECE_KEYS},
+						   AllocSetContextCreate(CurrentMemoryContext, "replp2p feed row",
+												 ALLOCSET_DEFAULT_SIZES)};
+	List *flowing = NIL;
+	const ListCell *cell;
+
+	foreach(cell, asks)
+	{
+		Asked *asked = lfirst(cell);
+
+		if (asked->part.outcome != P2P_PART_ROWS)
+			continue;
+		asked->changes.table->snapshot = span->snapshot;
+		flowing = lappend(flowing, &asked->changes);
+	}
+	answer->has_changes = rp_changes_find(node, span, flowing, answer->budget);
+	foreach(cell, asks)
+	{
+		Asked *asked = lfirst(cell);
+		const P2pFeedPart *part = &asked->part;
+
+		if (part->outcome == P2P_PART_ROWS)
+			table_answer(&answering, asked);
+		if (part->compares || part->outcome == P2P_PART_DESCRIBED ||
+			(part->outcome == P2P_PART_NOT_SENT &&
+			 memcmp(asked->ask.digest, no_digest, sizeof(no_digest)) != 0))
+		{
+			answer->has_changes = true;
+			rp_span_need_all(span);
+		}
+		answer->is_empty &= part->entries.length == 0 && part->step == P2P_STEP_NONE;
+	}
+	answer->is_empty &= !answer->has_changes;
+}
+
+/* Return whether this node has applied nothing since its last answer. That needs no snapshot. */
+static bool
+is_unchanged(RpNode *node, const P2pFeedPosition *position)
+{
+	P2pVector *applied = palloc_object(P2pVector);
+
+	rp_vector_applied(node, applied);
+	for (uint32 i = 0; i < applied->count; i++)
+	{
+		const P2pFeedOrigin *entry = p2p_feed_position_find(position, &applied->entries[i].origin);
+
+		if (applied->entries[i].seq != (entry != NULL ? entry->read.seq : 0))
+			return false;
+	}
+	return node->progress->displaced == RP_DISPLACED_NONE;
+}
+
+/* The parts of an answer without any entries. Each table has the outcome of the last answer. */
+static void
+parts_repeat(const List *asks)
+{
+	static const uint8 no_digest[P2P_FEED_DIGEST_SIZE];
+	const ListCell *cell;
+
+	foreach(cell, asks)
+	{
+		Asked *asked = lfirst(cell);
+
+		memcpy(asked->part.digest, asked->ask.digest, P2P_FEED_DIGEST_SIZE);
+		if (memcmp(asked->ask.digest, no_digest, sizeof(no_digest)) != 0)
+			asked->part.outcome = P2P_PART_ROWS;
+	}
+}
+
+static P2pFeedMessage
+refusal_of(RpNode *node, P2pFeedReason reason)
+{
+	return rp_wire_refusal(reason, reason != P2P_FEED_ELSEWHERE
+									   ? ""
+									   : psprintf("node \"%s\" lacks transactions that the "
+												  "receiver has seen",
+												  rp_member_name(node, RP_SELF)));
+}
+
+/* Steps 1 to 4. Sets last->position unless the round is refused. */
+static P2pFeedReason
+round_run(RpNode *node, const char *partner, const List *asks, const P2pFeedPosition *asked,
+		  RpLastAnswer *last, P2pFeedMessage *answer)
+{
+	const RpFeedDefinitions *definitions = rp_feed_definitions();
+	RpSpan *span = palloc0_object(RpSpan);
+	P2pFeedReason reason;
+
+	tables_open(node, rp_partner_required(definitions, partner), asks);
+	reason = rp_span_begin(span, node, asked, &last->position);
+	/* a row that was written under a narrower filter must not leave under the former one */
+	if (rp_feed_definitions()->hash != definitions->hash)
+		ereport(ERROR, errcode(RP_FEED_ELSEWHERE),
+				errmsg("the definitions of feeds have changed during the round"));
+	if (reason == P2P_FEED_FINE)
+	{
+		parts_make(node, span, asks, answer);
+		last->position = span->position;
+	}
+	tables_close(asks);
+	UnregisterSnapshot(span->snapshot);
+	return reason;
+}
+
+static void
+answer_encode(RpNode *node, const List *asks, const P2pFeedPosition *position,
+			  P2pFeedMessage *answer)
+{
+	StringInfo bytes = makeStringInfo();
+	StringInfo parts = makeStringInfo();
+	const ListCell *cell;
+
+	RP_WIRE_PUT(bytes, p2p_put_feed_position, position);
+	foreach(cell, asks)
+		RP_WIRE_PUT(parts, p2p_put_feed_part, &((Asked *) lfirst(cell))->part);
+	answer->position = rp_block_of(bytes);
+	answer->tables = rp_block_of(parts);
+	answer->is_isolated = node->nmembers > 1 && !rp_majority_is_reachable(node);
+}
+
+P2pFeedMessage
+rp_feed_answer(RpNode *node, const char *partner, const P2pFeedMessage *request, RpLastAnswer *last)
+{
+	P2pFeedMessage answer = {P2P_FEED_ANSWER, .is_empty = true, .budget = request->budget};
+	P2pFeedPosition *asked = request->position.length > 0 ? palloc_object(P2pFeedPosition) : NULL;
+	uint8 hash[P2P_FEED_DIGEST_SIZE] = {0};
+	bool is_busy = false;
+	const List *asks = asks_read(request, hash, &is_busy);
+	bool continues = asked != NULL && !last->has_changes &&
+					 memcmp(hash, last->asked, sizeof(hash)) == 0;
+	P2pFeedReason reason = P2P_FEED_FINE;
+
+	rp_sender_required(node);
+	if (continues)
+		*asked = last->position;
+	else if (asked != NULL && p2p_feed_position_read(request->position, asked) != P2P_OK)
+		rp_wire_refuse();
+	last->has_changes = true; /* in case of an ERROR */
+	if (continues && last->is_quiet && !is_busy && is_unchanged(node, asked))
+		parts_repeat(asks);
+	else
+		reason = round_run(node, partner, asks, asked, last, &answer);
+	if (reason != P2P_FEED_FINE)
+		return refusal_of(node, reason);
+	last->has_changes = answer.has_changes;
+	last->is_quiet = answer.is_empty;
+	memcpy(last->asked, hash, sizeof(hash));
+	answer_encode(node, asks, &last->position, &answer);
+	return answer;
+}

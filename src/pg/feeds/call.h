@@ -1,0 +1,58 @@
+/*
+ * call.h
+ *	  A connection to a partner, on which the feed worker calls replp2p.feed() without blocking.
+ */
+#ifndef RP_FEEDS_CALL_H
+#define RP_FEEDS_CALL_H
+
+#include "postgres.h"
+
+#include "p2p_message.h"
+
+#include "link/transport.h"
+
+typedef enum RpCallPhase
+{
+	RP_CALL_CLOSED = 0,
+	RP_CALL_RESOLVING,
+	RP_CALL_CONNECTING,
+	RP_CALL_WAITING, /* for the reply */
+	RP_CALL_IDLE
+} RpCallPhase;
+
+/* All zeros means closed. */
+typedef struct RpFeedCall
+{
+	RpCallPhase phase;
+	int host;       /* the address that the next connection tries first; any number */
+	int timeout_ms; /* for a reply; it doubles each time that it was too short */
+	int64 deadline_us;
+	bool wants_write; /* while CONNECTING */
+	P2pBlock message; /* that is not sent yet */
+	RpResolve *resolve;
+	RpTransport transport;
+} RpFeedCall;
+
+typedef enum RpCallResult
+{
+	RP_CALL_PENDING,
+	RP_CALL_REPLIED,
+	RP_CALL_FAILED, /* to connect, or with an ERROR of the server */
+	RP_CALL_BROKEN  /* while the message or its reply was on its way */
+} RpCallResult;
+
+/* Begin a call, and connect if necessary. `message` must stay until the call has ended. */
+void rp_feed_call_begin(RpFeedCall *call, P2pBlock message);
+/*
+ * Continue a call that has begun; is_ready says whether its socket is ready. Sets *reply or *error,
+ * in CurrentMemoryContext. After a failure, the connection is closed.
+ */
+RpCallResult rp_feed_call_continue(RpFeedCall *call, const char *dsn, bool is_ready, P2pBlock *reply,
+								   char **error);
+/* Return the socket events for which a call waits, or 0. */
+uint32 rp_feed_call_events(const RpFeedCall *call);
+/* Return the monotonic time at which a call must be continued, even without an event. */
+int64 rp_feed_call_due_us(const RpFeedCall *call);
+void rp_feed_call_close(RpFeedCall *call);
+
+#endif /* RP_FEEDS_CALL_H */

@@ -1,0 +1,456 @@
+/*
+ * define_sql.c
+ *	  The SQL functions that define partners and feeds.
+ *
+ * Each takes the schema lock first, so that it reads the definitions of all earlier calls on any
+ * member. Then it checks its arguments, and writes labels (definitions.c).
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "access/tableam.h"
+#include "access/xact.h"
+#include "catalog/namespace.h"
+#include "commands/trigger.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+#include "utils/guc.h"
+#include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
+
+#include "feeds/feed_node.h"
+#include "feeds/guard.h"
+#include "feeds/state.h"
+#include "link/dsn.h"
+#include "membership/setup.h"
+#include "membership/write_refusal.h"
+#include "node/status/events.h"
+#include "node/status/protocol.h"
+#include "query/pinned_name.h"
+#include "schema/send/publish.h"
+#include "schema/turn/lock.h"
+#include "server/compat_tables.h"
+#include "support/pinned_settings.h"
+#include "support/random.h"
+#include "support/texts.h"
+
+PG_FUNCTION_INFO_V1(rp_add_partner);
+PG_FUNCTION_INFO_V1(rp_drop_partner);
+PG_FUNCTION_INFO_V1(rp_send_table);
+PG_FUNCTION_INFO_V1(rp_receive_table);
+PG_FUNCTION_INFO_V1(rp_stop_table);
+PG_FUNCTION_INFO_V1(rp_refresh_feed);
+PG_FUNCTION_INFO_V1(rp_set_feed_node);
+
+/* A call that changes the definitions. */
+typedef struct Defining
+{
+	RpNode *node;
+	RpFeedDefinitions definitions; /* a copy, with its own list of partners */
+	int settings_level;
+} Defining;
+
+static Defining
+defining_begin(const char *function)
+{
+	Defining defining = {rp_active_node_required(function)};
+
+	rp_writable_required(function);
+	if (!superuser())
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("only a superuser can call %s", function),
+				errhint("A feed reads and writes tables without regard to their privileges."));
+	rp_write_require();
+	rp_protocol_required(defining.node, P2P_PROTOCOL_FEEDS, "a feed");
+	rp_schema_lock(defining.node, RP_SCHEMA_ALL);
+	defining.definitions = *rp_feed_definitions();
+	defining.definitions.partners = list_copy(defining.definitions.partners);
+	defining.settings_level = NewGUCNestLevel();
+	rp_setting_override("search_path", RP_PINNED_SEARCH_PATH);
+	return defining;
+}
+
+static Datum
+defining_end(const Defining *defining)
+{
+	AtEOXact_GUC(false, defining->settings_level);
+	return (Datum) 0;
+}
+
+static int64
+id_make(void)
+{
+	uint64 id;
+
+	rp_random(&id, sizeof(id));
+	return (int64) (id >> 1 | 1);
+}
+
+/* Replace a partner by a copy, and return that. ERROR if there is none. */
+static RpPartner *
+partner_edit(Defining *defining, const char *name)
+{
+	RpPartner *former = rp_partner_required(&defining->definitions, name);
+	RpPartner *partner = memcpy(palloc_object(RpPartner), former, sizeof(RpPartner));
+
+	defining->definitions.partners =
+		lappend(list_delete_ptr(defining->definitions.partners, former), partner);
+	return partner;
+}
+
+static void
+role_check(const Defining *defining, const char *name, const char *role)
+{
+	const ListCell *cell;
+
+	if (superuser_arg(get_role_oid(role, false)))
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("the role of a partner cannot be a superuser"),
+				errhint("Create a role that can only log in."));
+	foreach(cell, defining->definitions.partners)
+	{
+		const RpPartner *other = lfirst(cell);
+
+		if (other->role != NULL && strcmp(other->role, role) == 0 && strcmp(other->name, name) != 0)
+			ereport(ERROR, errcode(ERRCODE_DUPLICATE_OBJECT),
+					errmsg("role \"%s\" is already that of partner \"%s\"", role, other->name),
+					errhint("Create a role for each partner."));
+	}
+}
+
+static void
+dsn_check(const char *dsn)
+{
+	RpDsnProbe probe;
+
+	rp_dsn_inspect(dsn, &probe);
+	rp_dsn_require("the partner's dsn", &probe);
+}
+
+static void
+role_revoke(const RpPartner *partner)
+{
+	if (partner->role != NULL && OidIsValid(get_role_oid(partner->role, true)))
+		rp_publish_command(psprintf("REVOKE USAGE ON SCHEMA " RP_FEEDS_SCHEMA " FROM %s",
+									quote_identifier(partner->role)));
+}
+
+/* SQL: add_partner(partner name, role name, dsn text). An existing partner keeps its feeds. */
+Datum
+rp_add_partner(PG_FUNCTION_ARGS)
+{
+	const char *name = RP_ARG_NAME(0, "partner");
+	const char *role = PG_ARGISNULL(1) ? NULL : NameStr(*PG_GETARG_NAME(1));
+	const char *dsn = PG_ARGISNULL(2) ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(2));
+	Defining defining = defining_begin("replp2p.add_partner()");
+	RpFeedDefinitions *definitions = &defining.definitions;
+	RpPartner *partner;
+
+	rp_name_required("partner", name);
+	if ((role == NULL) == (dsn == NULL))
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("a partner needs either a role or a dsn"),
+				errhint("Give the dsn in the group that connects, and the role in the other one."));
+	if (role != NULL)
+		role_check(&defining, name, role);
+	else
+		dsn_check(dsn);
+	if (definitions->node == NULL)
+	{
+		rp_state_create();
+		definitions->node = rp_member_name(defining.node, RP_SELF);
+	}
+	if (rp_partner_find(definitions, name) == NULL)
+	{
+		definitions->partners =
+			lappend(definitions->partners, &(RpPartner) {.name = name, .id = id_make()});
+		partner = partner_edit(&defining, name);
+		rp_event_report_at_commit(defining.node, (RpEvent) {RP_EVENT_FEED},
+								  "partner \"%s\" was added", name);
+	}
+	else
+		partner = partner_edit(&defining, name);
+	role_revoke(partner);
+	partner->role = role;
+	partner->dsn = dsn;
+	if (role != NULL)
+		rp_publish_command(
+			psprintf("GRANT USAGE ON SCHEMA " RP_FEEDS_SCHEMA " TO %s", quote_identifier(role)));
+	rp_partners_publish(definitions);
+	return defining_end(&defining);
+}
+
+static bool
+any_is_received(const List *feeds)
+{
+	const ListCell *cell;
+
+	foreach(cell, feeds)
+	{
+		if (((RpFeed *) lfirst(cell))->direction == RP_RECEIVE)
+			return true;
+	}
+	return false;
+}
+
+/* Write the label of a table, and give it the trigger of guard.c if it needs that. */
+static void
+table_publish(Oid table, const List *feeds)
+{
+	bool has_trigger = OidIsValid(get_trigger_oid(table, RP_RECEIVED_TRIGGER, true));
+
+	if (has_trigger && !any_is_received(feeds))
+		rp_publish_command(
+			psprintf("DROP TRIGGER " RP_RECEIVED_TRIGGER " ON %s", rp_pinned_name(table)));
+	else if (!has_trigger && any_is_received(feeds))
+		rp_publish_command(psprintf("CREATE TRIGGER " RP_RECEIVED_TRIGGER
+									" AFTER INSERT OR UPDATE OR DELETE ON %s FOR EACH ROW"
+									" EXECUTE FUNCTION replp2p.guard_received_rows()",
+									rp_pinned_name(table)));
+	rp_table_feeds_publish(table, feeds);
+}
+
+/* Return the feeds of a table, except for those of a partner in one direction or in both. */
+static List *
+other_feeds(Oid table, const char *partner, RpDirection direction)
+{
+	List *feeds = rp_table_feeds(table);
+	ListCell *cell;
+
+	foreach(cell, feeds)
+	{
+		const RpFeed *feed = lfirst(cell);
+
+		if (strcmp(feed->partner, partner) == 0 &&
+			(direction == RP_DIRECTIONS || feed->direction == direction))
+			feeds = foreach_delete_current(feeds, cell);
+	}
+	return feeds;
+}
+
+/* Returns false if the table has no feed with the partner. */
+static bool
+table_stop(Oid table, const char *partner)
+{
+	const List *kept = other_feeds(table, partner, RP_DIRECTIONS);
+
+	if (list_length(kept) == list_length(rp_table_feeds(table)))
+		return false;
+	table_publish(table, kept);
+	return true;
+}
+
+/* SQL: drop_partner(partner name). */
+Datum
+rp_drop_partner(PG_FUNCTION_ARGS)
+{
+	const char *name = RP_ARG_NAME(0, "partner");
+	Defining defining = defining_begin("replp2p.drop_partner()");
+	RpPartner *partner = rp_partner_required(&defining.definitions, name);
+	const ListCell *cell;
+
+	foreach(cell, list_concat_copy(partner->feeds[RP_SEND], partner->feeds[RP_RECEIVE]))
+		(void) table_stop(((RpFeed *) lfirst(cell))->table, name);
+	role_revoke(partner);
+	defining.definitions.partners = list_delete_ptr(defining.definitions.partners, partner);
+	if (defining.definitions.partners != NIL)
+		rp_partners_publish(&defining.definitions);
+	else
+		rp_state_drop();
+	rp_event_report_at_commit(defining.node, (RpEvent) {RP_EVENT_FEED},
+							  "partner \"%s\" was dropped", name);
+	return defining_end(&defining);
+}
+
+/* ERROR if a row would have two writers, or would go back to its writer. */
+static void
+overlaps_check(const RpFeedTable *table, const List *others)
+{
+	const RpFeed *feed = table->feed;
+	const ListCell *cell;
+
+	foreach(cell, others)
+	{
+		const RpFeed *other = lfirst(cell);
+		bool is_same = strcmp(other->partner, feed->partner) == 0;
+
+		if ((is_same || (feed->direction == RP_RECEIVE && other->direction == RP_RECEIVE)) &&
+			rp_filters_overlap(table->filter, rp_filter_make(other->filter, other->table)))
+			ereport(ERROR, errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
+					errmsg("some of these rows of table \"%s\" are already %s partner \"%s\"",
+						   RelationGetRelationName(table->rel),
+						   other->direction == RP_SEND ? "sent to" : "received from",
+						   other->partner),
+					errdetail("Each row has one group that writes it."),
+					errhint("Give the two feeds filters with different values in one column."));
+	}
+}
+
+/* The first comparison removes these rows, unless the partner has them, too. */
+static void
+own_rows_warn(const RpFeedTable *table)
+{
+	const ListCell *cell;
+	bool has_rows = false;
+
+	foreach(cell, table->leaves)
+	{
+		const RpLeaf *leaf = lfirst(cell);
+		TableScanDesc scan = rp_table_scan_begin(leaf->rel, GetActiveSnapshot());
+
+		while (!has_rows && table_scan_getnextslot(scan, ForwardScanDirection, leaf->row))
+			has_rows = rp_filter_covers(leaf->filter, leaf->row);
+		ExecClearTuple(leaf->row);
+		table_endscan(scan);
+	}
+	if (has_rows)
+		ereport(WARNING, errcode(ERRCODE_WARNING),
+				errmsg("the rows of partner \"%s\" replace those that table \"%s\" has%s",
+					   table->feed->partner, RelationGetRelationName(table->rel),
+					   table->filter != NIL ? " within the filter" : ""),
+				errdetail("The feed deletes the rows that the partner does not send."));
+}
+
+static void
+feed_check(const RpFeed *feed, const List *others)
+{
+	RpFeedTable *table = rp_feed_table_open(feed, AccessShareLock);
+	const ListCell *cell;
+
+	if (table == NULL)
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("table with OID %u does not exist", feed->table));
+	if (table->rel->rd_rel->relispartition ||
+		RelationGetNamespace(table->rel) == get_namespace_oid(RP_FEEDS_SCHEMA, false))
+		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				errmsg("table \"%s\" cannot have a feed", RelationGetRelationName(table->rel)),
+				errhint("Name a table of the application. For a partition, name its partitioned "
+						"table, and give a filter."));
+	foreach(cell, feed->columns)
+	{
+		if (get_attnum(feed->table, lfirst(cell)) <= 0)
+			ereport(ERROR, errcode(ERRCODE_UNDEFINED_COLUMN),
+					errmsg("table \"%s\" has no column \"%s\"", RelationGetRelationName(table->rel),
+						   (char *) lfirst(cell)),
+					errhint("Give the names without quotes, as in ARRAY['id', 'name']."));
+	}
+	overlaps_check(table, others);
+	if (feed->direction == RP_SEND)
+		rp_feed_columns_choose(table);
+	else
+		own_rows_warn(table);
+	rp_feed_table_close(table);
+}
+
+static bool
+feeds_are_equal(const RpFeed *a, const RpFeed *b)
+{
+	return strcmp(a->partner, b->partner) == 0 && a->direction == b->direction &&
+		   (a->filter == NULL || b->filter == NULL
+				? a->filter == b->filter
+				: compareJsonbContainers(&a->filter->root, &b->filter->root) == 0) &&
+		   strcmp(rp_texts_join(a->columns), rp_texts_join(b->columns)) == 0;
+}
+
+static List *
+columns_argument(ArrayType *array)
+{
+	if (array_contains_nulls(array) || ARR_NDIM(array) != 1)
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("argument columns must be a list of names"),
+				errhint("Leave it out to send all columns."));
+	return rp_texts_sorted(rp_texts_list(PointerGetDatum(array)));
+}
+
+/* The arguments are partner, relation, filter, and for a sender, columns. */
+static Datum
+feed_define(FunctionCallInfo fcinfo, RpDirection direction)
+{
+	RpFeed feed = {(rp_arg_required(fcinfo, 1, "relation"), PG_GETARG_OID(1)),
+				   RP_ARG_NAME(0, "partner"), direction, id_make(),
+				   PG_ARGISNULL(2) ? NULL : PG_GETARG_JSONB_P(2)};
+	Defining defining = defining_begin(psprintf("replp2p.%s_table()", rp_direction_names[direction]));
+	List *others = other_feeds(feed.table, feed.partner, direction);
+	const ListCell *cell;
+
+	(void) rp_partner_required(&defining.definitions, feed.partner);
+	if (direction == RP_SEND && !PG_ARGISNULL(3))
+		feed.columns = columns_argument(PG_GETARG_ARRAYTYPE_P(3));
+	foreach(cell, rp_table_feeds(feed.table))
+	{
+		/* a script that runs again causes no comparison */
+		if (feeds_are_equal(lfirst(cell), &feed))
+			return defining_end(&defining);
+	}
+	feed_check(&feed, others);
+	table_publish(feed.table, lappend(others, &feed));
+	return defining_end(&defining);
+}
+
+/* SQL: send_table(partner name, relation regclass, filter jsonb, columns text[]). */
+Datum
+rp_send_table(PG_FUNCTION_ARGS)
+{
+	return feed_define(fcinfo, RP_SEND);
+}
+
+/* SQL: receive_table(partner name, relation regclass, filter jsonb). */
+Datum
+rp_receive_table(PG_FUNCTION_ARGS)
+{
+	return feed_define(fcinfo, RP_RECEIVE);
+}
+
+/* SQL: stop_table(partner name, relation regclass). */
+Datum
+rp_stop_table(PG_FUNCTION_ARGS)
+{
+	const char *partner = RP_ARG_NAME(0, "partner");
+	Oid table = (rp_arg_required(fcinfo, 1, "relation"), PG_GETARG_OID(1));
+	Defining defining = defining_begin("replp2p.stop_table()");
+
+	if (!table_stop(table, partner))
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
+				errmsg("this table has no feed with partner \"%s\"", partner),
+				errhint("See the view replp2p.feeds."));
+	return defining_end(&defining);
+}
+
+/* SQL: refresh_feed(partner name). With a new id, the partner has no state, and other digests. */
+Datum
+rp_refresh_feed(PG_FUNCTION_ARGS)
+{
+	const char *name = RP_ARG_NAME(0, "partner");
+	Defining defining = defining_begin("replp2p.refresh_feed()");
+
+	partner_edit(&defining, name)->id = id_make();
+	rp_partners_publish(&defining.definitions);
+	rp_event_report_at_commit(defining.node, (RpEvent) {RP_EVENT_FEED},
+							  "the feeds of partner \"%s\" were refreshed", name);
+	return defining_end(&defining);
+}
+
+/* SQL: set_feed_node(node_name name). */
+Datum
+rp_set_feed_node(PG_FUNCTION_ARGS)
+{
+	const char *name = RP_ARG_NAME(0, "node_name");
+	Defining defining = defining_begin("replp2p.set_feed_node()");
+	int slot = rp_member_by_name(defining.node, name);
+
+	if (defining.definitions.node == NULL)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("the group has no partner"), errhint("Call replp2p.add_partner() first."));
+	if (slot < 0 || defining.node->members[slot].status != RP_MEMBER_ADMITTED ||
+		defining.node->members[slot].role != RP_ROLE_PEER)
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("the group has no member \"%s\" that accepts writes", name),
+				errhint("See replp2p.stat_members."));
+	rp_feed_node_choose(defining.node, &defining.definitions, rp_member_name(defining.node, slot));
+	rp_partners_publish(&defining.definitions);
+	rp_event_report_at_commit(defining.node, (RpEvent) {RP_EVENT_FEED},
+							  "the feed node is now \"%s\", while the group has no leader", name);
+	return defining_end(&defining);
+}

@@ -1,0 +1,145 @@
+/*
+ * serve.c
+ *	  CALL replp2p.feed(INOUT message bytea): answers a partner that connects to this group.
+ *
+ * The role of the session says which partner that is. This backend only reads: it answers requests,
+ * and makes the requests for what the partner sends. The worker writes the answers (inbox.c).
+ *
+ * An error can quote rows that the partner must not see. So each error becomes a REFUSAL, and only
+ * this group sees the whole text.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "catalog/namespace.h"
+#include "funcapi.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
+#include "utils/guc.h"
+#include "utils/memutils.h"
+
+#include "feeds/answer.h"
+#include "feeds/inbox.h"
+#include "feeds/wire.h"
+#include "query/catalog.h"
+#include "server/compat_rights.h"
+#include "server/compat_values.h"
+#include "support/attempt.h"
+#include "support/pinned_settings.h"
+
+/* A round gives way to a command that has locked a table, and the partner tries again. */
+#define LOCK_TIMEOUT "5s"
+
+typedef struct Serving
+{
+	RpNode *node;
+	const RpPartner *partner;
+	P2pBlock bytes;
+	RpFeedEnd end;
+	P2pFeedMessage reply;
+} Serving;
+
+static RpLastAnswer *last_answer = NULL;
+static int64 answered_id = 0; /* the partner of last_answer */
+static RpTicket ticket;       /* of the last request that this session has made */
+
+PG_FUNCTION_INFO_V1(rp_feed);
+
+/* add_partner() has granted the schema, so that a later role of the same name is no partner. */
+static const RpPartner *
+partner_of_session(void)
+{
+	const char *role = GetUserNameFromId(GetUserId(), false);
+	Oid schema = get_namespace_oid(RP_FEEDS_SCHEMA, true);
+	const ListCell *cell;
+
+	foreach(cell, rp_feed_definitions()->partners)
+	{
+		const RpPartner *partner = lfirst(cell);
+
+		if (partner->role != NULL && strcmp(partner->role, role) == 0 &&
+			rp_schema_is_usable(schema, GetUserId()))
+			return partner;
+	}
+	ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+			errmsg("role \"%s\" is not that of a partner", role),
+			errhint("Call replp2p.add_partner() with this role in the group that it connects to."));
+}
+
+static void
+request_serve(Serving *serving, const P2pFeedMessage *request)
+{
+	if (last_answer == NULL)
+		last_answer = MemoryContextAlloc(TopMemoryContext, sizeof(RpLastAnswer));
+	if (answered_id != serving->partner->id)
+		memset(last_answer, 0, sizeof(RpLastAnswer));
+	answered_id = serving->partner->id;
+	serving->reply = rp_feed_answer(serving->node, serving->partner->name, request, last_answer);
+	if (serving->reply.kind == P2P_FEED_ANSWER)
+		rp_feed_status_done(serving->node, &serving->end);
+	else
+		rp_feed_status_refused(serving->node, &serving->end, &serving->reply, false);
+}
+
+/* Take an ANSWER, or a REFUSAL in its place. Returns false if the reply is a refusal. */
+static bool
+answer_take(Serving *serving, const P2pFeedMessage *message)
+{
+	if (ticket.end.partner_id != serving->partner->id)
+		return true;
+	if (rp_feed_reply_is_news(&ticket, message) &&
+		!rp_inbox_deliver(serving->node, &ticket, serving->bytes, &serving->reply))
+		return false;
+	if (message->kind == P2P_FEED_ANSWER)
+		rp_feed_status_done(serving->node, &serving->end);
+	else
+		rp_feed_status_refused(serving->node, &serving->end, message, true);
+	return true;
+}
+
+/* Callback of rp_attempt_if(). */
+static void
+message_serve(void *arg)
+{
+	Serving *serving = arg;
+	P2pFeedMessage message = rp_wire_message_read(serving->bytes);
+
+	serving->end.direction = message.kind == P2P_FEED_REQUEST ? RP_SEND : RP_RECEIVE;
+	if (message.kind == P2P_FEED_REQUEST)
+		request_serve(serving, &message);
+	else if (message.kind == P2P_FEED_OFFER || answer_take(serving, &message))
+		serving->reply = rp_feed_request(
+			serving->node, serving->partner->name,
+			message.kind == P2P_FEED_ANSWER ? message.budget : P2P_FEED_MIN_BUDGET, &ticket);
+}
+
+/* SQL: feed(INOUT message bytea). */
+Datum
+rp_feed(PG_FUNCTION_ARGS)
+{
+	const RpPartner *partner = partner_of_session();
+	const bytea *message = PG_ARGISNULL(0) ? NULL : PG_GETARG_BYTEA_PP(0);
+	Serving serving = {rp_node_required(), partner, .end = rp_feed_end(partner, RP_RECEIVE)};
+	int level = rp_settings_pin_level();
+	const ErrorData *error;
+	TupleDesc result;
+	P2pBlock reply;
+
+	if (message != NULL)
+		serving.bytes = (P2pBlock) {(const uint8 *) VARDATA_ANY(message), VARSIZE_ANY_EXHDR(message)};
+	rp_setting_override("client_min_messages", "error");
+	rp_setting_override("exit_on_error", "off"); /* an ERROR would reach the partner as FATAL */
+	rp_setting_override("lock_timeout", LOCK_TIMEOUT);
+	error = rp_attempt_if(message_serve, &serving, rp_is_no_cancellation);
+	if (error != NULL)
+	{
+		rp_feed_status_error(serving.node, &serving.end, error);
+		serving.reply = rp_wire_refusal_for(error);
+	}
+	AtEOXact_GUC(false, level);
+	reply = rp_wire_message(&serving.reply);
+	(void) get_call_result_type(fcinfo, NULL, &result);
+	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(
+		BlessTupleDesc(result), &(Datum) {rp_arg_bytes(reply.bytes, reply.length).value},
+		&(bool) {false})));
+}

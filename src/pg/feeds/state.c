@@ -1,0 +1,388 @@
+/*
+ * state.c
+ *	  What a receiver stores about each partner: its position, its tables, and the waiting keys.
+ *
+ * The state must share the fate of the received rows: in the same commit, on each member, in a
+ * join, in a rewind, and in a dump. So it is in ordinary replicated tables, which the first
+ * add_partner() creates in a schema of their own. Only the feed worker writes them.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_type.h"
+#include "miscadmin.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/timestamp.h"
+
+#include "feeds/read_rows.h"
+#include "feeds/state.h"
+#include "query/catalog.h"
+#include "schema/send/publish.h"
+#include "support/texts.h"
+#include "wal/local_deletes.h"
+
+/* A round asks again for at most this many waiting keys. */
+#define WAITING_SAMPLE 1000
+
+#define OF_TABLE " partner_id = $1 AND schema_name = $2 AND table_name = $3"
+
+/* Dumps have these tables: ONLY APPEND. */
+static const char *const commands[] = {
+	"CREATE SCHEMA " RP_FEEDS_SCHEMA,
+	"COMMENT ON SCHEMA " RP_FEEDS_SCHEMA " IS 'state of the feeds of replp2p; internal, see the "
+	"views replp2p.feeds and replp2p.waiting_rows'",
+	"CREATE TABLE " RP_FEEDS_SCHEMA ".positions (partner_id bigint PRIMARY KEY,"
+	" round bigint NOT NULL, position bytea NOT NULL, stopped integer NOT NULL,"
+	" stored_at timestamptz NOT NULL)",
+	"CREATE TABLE " RP_FEEDS_SCHEMA ".tables (partner_id bigint, schema_name name, table_name name,"
+	" digest bytea NOT NULL, columns bytea NOT NULL, own_digest bytea NOT NULL,"
+	" phase \"char\" NOT NULL, repeats boolean NOT NULL, started bigint NOT NULL,"
+	" cursor bytea NOT NULL, keys bytea NOT NULL,"
+	" PRIMARY KEY (partner_id, schema_name, table_name))",
+	"CREATE TABLE " RP_FEEDS_SCHEMA ".waiting (partner_id bigint, schema_name name,"
+	" table_name name, key_hash bytea, key bytea NOT NULL, key_values jsonb NOT NULL,"
+	" reason text NOT NULL, since timestamptz NOT NULL,"
+	" PRIMARY KEY (partner_id, schema_name, table_name, key_hash))",
+	"CREATE TABLE " RP_FEEDS_SCHEMA ".handovers (node_name name PRIMARY KEY,"
+	" handover bigint NOT NULL)",
+};
+
+static const char *const state_tables[] = {"positions", "tables", "waiting"};
+
+static const char *const causes[] = {
+	[RP_WAITS_UNSETTLED] = "unsettled",   [RP_WAITS_DUPLICATE] = "duplicate",
+	[RP_WAITS_FILTER] = "filter",         [RP_WAITS_REFERENCED] = "referenced",
+	[RP_WAITS_PARTITION] = "no partition",
+};
+
+void
+rp_state_create(void)
+{
+	const char *grantees = rp_catalog_text(
+		"SELECT concat_ws(', ', 'PUBLIC', string_agg(DISTINCT quote_ident(rolname), ', '))"
+		" FROM pg_default_acl, aclexplode(defaclacl) a JOIN pg_roles r ON r.oid = a.grantee"
+		" WHERE NOT rolsuper",
+		NULL, 0);
+
+	for (size_t i = 0; i < lengthof(commands); i++)
+		rp_publish_command(commands[i]);
+	rp_publish_command(psprintf("REVOKE ALL ON SCHEMA " RP_FEEDS_SCHEMA " FROM %s", grantees));
+	rp_publish_command(
+		psprintf("REVOKE ALL ON ALL TABLES IN SCHEMA " RP_FEEDS_SCHEMA " FROM %s", grantees));
+	/* for pg_dump */
+	rp_publish_command("GRANT USAGE ON SCHEMA " RP_FEEDS_SCHEMA " TO pg_database_owner");
+	rp_publish_command("GRANT SELECT ON ALL TABLES IN SCHEMA " RP_FEEDS_SCHEMA
+					   " TO pg_database_owner");
+	CommandCounterIncrement();
+}
+
+void
+rp_state_drop(void)
+{
+	rp_publish_command("DROP TABLE " RP_FEEDS_SCHEMA ".positions, " RP_FEEDS_SCHEMA
+					   ".tables, " RP_FEEDS_SCHEMA ".waiting, " RP_FEEDS_SCHEMA ".handovers");
+	rp_publish_command("DROP SCHEMA " RP_FEEDS_SCHEMA);
+	CommandCounterIncrement();
+}
+
+/* Our statements run as a superuser, and the owner of a table could make them run its code. */
+static void
+owners_check(void)
+{
+	static const char *const all[] = {"positions", "tables", "waiting", "handovers"};
+
+	for (size_t i = 0; i < lengthof(all); i++)
+	{
+		Oid table = rp_table_of(RP_FEEDS_SCHEMA, all[i]);
+
+		if (!OidIsValid(table) || !superuser_arg(rp_table_owner(table)) ||
+			!superuser_arg(rp_namespace_owner(get_rel_namespace(table))))
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("table " RP_FEEDS_SCHEMA ".%s is missing, or belongs to no superuser",
+						   all[i]),
+					errhint("Give the schema and its tables to a superuser."));
+	}
+}
+
+void
+rp_state_open(RpCatalog *catalog)
+{
+	owners_check();
+	rp_catalog_open(catalog);
+}
+
+static uint64
+state_execute(const char *sql, int expected, const RpArg *args, int nargs)
+{
+	owners_check();
+	return rp_catalog_execute(sql, expected, args, nargs);
+}
+
+static RpArg
+block_arg(P2pBlock block)
+{
+	return rp_arg_bytes(block.length > 0 ? (const void *) block.bytes : "", block.length);
+}
+
+static RpArg
+name_arg(P2pBlock name)
+{
+	return rp_arg_name(rp_wire_string(name));
+}
+
+static P2pBlock
+column_block(uint64 row, int column)
+{
+	const bytea *bytes = DatumGetByteaPP(rp_column(row, column));
+
+	return rp_block_copy((P2pBlock) {(const uint8 *) VARDATA_ANY(bytes), VARSIZE_ANY_EXHDR(bytes)});
+}
+
+static P2pBlock
+column_name(uint64 row, int column)
+{
+	return rp_wire_text(pstrdup(NameStr(*DatumGetName(rp_column(row, column)))));
+}
+
+static RpTableState *
+table_read(uint64 row)
+{
+	RpTableState *table = palloc_object(RpTableState);
+
+	*table = (RpTableState) {.schema = column_name(row, 1),
+							 .name = column_name(row, 2),
+							 .columns = column_block(row, 4),
+							 .phase = (RpTablePhase) DatumGetChar(rp_column(row, 6)),
+							 .repeats = DatumGetBool(rp_column(row, 7)),
+							 .started = DatumGetInt64(rp_column(row, 8)),
+							 .cursor = column_block(row, 9),
+							 .keys = column_block(row, 10)};
+	rp_column_bytes(row, 3, table->digest, sizeof(table->digest));
+	rp_column_bytes(row, 5, &table->own, sizeof(table->own));
+	return table;
+}
+
+/* The round is read first. If the tables are of a later one, the answer is discarded. */
+RpReceiverState *
+rp_state_read(int64 partner_id)
+{
+	static RpStatement of_partner = {"SELECT round, position, stopped, stored_at"
+									 " FROM " RP_FEEDS_SCHEMA ".positions WHERE partner_id = $1",
+									 SPI_OK_SELECT, true};
+	static RpStatement of_tables = {
+		"SELECT schema_name, table_name, digest, columns, own_digest, phase, repeats, started,"
+		" cursor, keys FROM " RP_FEEDS_SCHEMA ".tables WHERE partner_id = $1 ORDER BY 1, 2",
+		SPI_OK_SELECT, true};
+	RpReceiverState *state = palloc0_object(RpReceiverState);
+	MemoryContext memory = CurrentMemoryContext;
+	RpArg id = rp_arg_int8(partner_id);
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_state_open(&catalog);
+	n = rp_statement_run(&of_partner, &id, 1);
+	MemoryContextSwitchTo(memory);
+	if (n > 0)
+		*state = (RpReceiverState) {DatumGetInt64(rp_column(0, 1)), column_block(0, 2),
+									(P2pFeedReason) DatumGetInt32(rp_column(0, 3)),
+									DatumGetTimestampTz(rp_column(0, 4))};
+	n = n > 0 ? rp_statement_run(&of_tables, &id, 1) : 0;
+	MemoryContextSwitchTo(memory);
+	for (uint64 row = 0; row < n; row++)
+		state->tables = lappend(state->tables, table_read(row));
+	rp_catalog_close(&catalog);
+	return state;
+}
+
+RpTableState *
+rp_table_state_find(const List *tables, P2pBlock schema, P2pBlock name)
+{
+	const ListCell *cell;
+
+	foreach(cell, tables)
+	{
+		RpTableState *table = lfirst(cell);
+
+		if (rp_blocks_are_equal(table->name, name) && rp_blocks_are_equal(table->schema, schema))
+			return table;
+	}
+	return NULL;
+}
+
+static void
+table_store(int64 partner_id, const RpTableState *table)
+{
+	RpArg args[] = {rp_arg_int8(partner_id),
+					name_arg(table->schema),
+					name_arg(table->name),
+					rp_arg_bytes(table->digest, sizeof(table->digest)),
+					block_arg(table->columns),
+					rp_arg_bytes(&table->own, sizeof(table->own)),
+					rp_arg_char((char) table->phase),
+					rp_arg_bool(table->repeats),
+					rp_arg_int8(table->started),
+					block_arg(table->cursor),
+					block_arg(table->keys)};
+
+	(void) state_execute(
+		"INSERT INTO " RP_FEEDS_SCHEMA ".tables VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10,"
+		" $11) ON CONFLICT (partner_id, schema_name, table_name) DO UPDATE SET digest = $4,"
+		" columns = $5, own_digest = $6, phase = $7, repeats = $8, started = $9, cursor = $10,"
+		" keys = $11",
+		SPI_OK_INSERT, args, lengthof(args));
+}
+
+/* Run a DELETE on a table of the state, and return whether it has found rows. */
+static bool
+rows_delete(const char *table, const char *condition, const RpArg *args, int nargs)
+{
+	if (state_execute(psprintf("DELETE FROM " RP_FEEDS_SCHEMA ".%s WHERE %s", table, condition),
+					  SPI_OK_DELETE, args, nargs) == 0)
+		return false;
+	rp_deletes_announce(rp_table_of(RP_FEEDS_SCHEMA, table));
+	return true;
+}
+
+static void
+table_forget(const char *state_table, int64 partner_id, const RpTableState *table)
+{
+	RpArg args[] = {rp_arg_int8(partner_id), name_arg(table->schema), name_arg(table->name)};
+
+	(void) rows_delete(state_table, OF_TABLE, args, lengthof(args));
+}
+
+void
+rp_state_store(int64 partner_id, RpReceiverState *state, const List *dropped)
+{
+	static RpStatement upsert = {
+		"INSERT INTO " RP_FEEDS_SCHEMA ".positions VALUES ($1, $2, $3, $4, now())"
+		" ON CONFLICT (partner_id) DO UPDATE"
+		" SET round = $2, position = $3, stopped = $4, stored_at = now()",
+		SPI_OK_INSERT, true};
+	RpArg args[] = {rp_arg_int8(partner_id), rp_arg_int8(++state->round),
+					block_arg(state->position), rp_arg_int4(state->stopped)};
+	const ListCell *cell;
+
+	(void) rp_statement_execute(&upsert, args, lengthof(args));
+	foreach(cell, state->tables)
+	{
+		if (((RpTableState *) lfirst(cell))->is_dirty)
+			table_store(partner_id, lfirst(cell));
+	}
+	foreach(cell, dropped)
+	{
+		table_forget("tables", partner_id, lfirst(cell));
+		table_forget("waiting", partner_id, lfirst(cell));
+	}
+}
+
+void
+rp_state_sweep(const RpFeedDefinitions *definitions)
+{
+	Datum *ids = palloc_array(Datum, list_length(definitions->partners) + 1);
+	const ListCell *cell;
+	RpArg receiving = {INT8ARRAYOID};
+	int n = 0;
+
+	foreach(cell, definitions->partners)
+	{
+		if (((RpPartner *) lfirst(cell))->feeds[RP_RECEIVE] != NIL)
+			ids[n++] = Int64GetDatum(((RpPartner *) lfirst(cell))->id);
+	}
+	receiving.value = PointerGetDatum(
+		construct_array(ids, n, INT8OID, sizeof(int64), FLOAT8PASSBYVAL, TYPALIGN_DOUBLE));
+	for (size_t i = 0; i < lengthof(state_tables); i++)
+		(void) rows_delete(state_tables[i], "partner_id <> ALL ($1)", &receiving, 1);
+}
+
+List *
+rp_waiting_sample(int64 partner_id, TimestampTz since)
+{
+	static RpStatement query = {"SELECT schema_name, table_name, key FROM " RP_FEEDS_SCHEMA
+								".waiting WHERE partner_id = $1 AND since > $2"
+								" ORDER BY random() LIMIT " CppAsString2(WAITING_SAMPLE),
+								SPI_OK_SELECT, true};
+	RpArg args[] = {rp_arg_int8(partner_id), rp_arg_time(since)};
+	MemoryContext memory = CurrentMemoryContext;
+	List *keys = NIL;
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_state_open(&catalog);
+	n = rp_statement_run(&query, args, lengthof(args));
+	MemoryContextSwitchTo(memory);
+	for (uint64 row = 0; row < n; row++)
+	{
+		RpWaitingKey *key = palloc_object(RpWaitingKey);
+
+		*key = (RpWaitingKey) {column_name(row, 1), column_name(row, 2), column_block(row, 3)};
+		keys = lappend(keys, key);
+	}
+	rp_catalog_close(&catalog);
+	return keys;
+}
+
+bool
+rp_waiting_add(int64 partner_id, const RpFeedTable *table, P2pBlock key, RpWaitCause cause)
+{
+	static RpStatement upsert = {
+		"INSERT INTO " RP_FEEDS_SCHEMA ".waiting AS w"
+		" VALUES ($1, $2, $3, sha256($4), $4, jsonb_object($5::text[], $6::text[]), $7, now())"
+		" ON CONFLICT (partner_id, schema_name, table_name, key_hash)"
+		" DO UPDATE SET reason = $7 WHERE w.reason <> $7",
+		SPI_OK_INSERT, true};
+	char **texts = rp_feed_tuple_decode(key, table->nkeys);
+	List *names = NIL;
+	List *values = NIL;
+
+	for (int i = 0; i < table->ncolumns; i++)
+	{
+		const RpFeedColumn *column = &table->columns[i];
+		char *text = i < table->nkeys    ? texts[i]
+					 : i >= table->nsent ? linitial(column->one->texts)
+										 : NULL;
+
+		if (text == NULL)
+			continue;
+		names = lappend(names, unconstify(char *, column->name));
+		values = lappend(values, text);
+	}
+	return rp_statement_execute(&upsert,
+								(RpArg[]) {rp_arg_int8(partner_id),
+										   name_arg(table->schema),
+										   name_arg(table->name),
+										   block_arg(key),
+										   {TEXTARRAYOID, rp_texts_array(names)},
+										   {TEXTARRAYOID, rp_texts_array(values)},
+										   rp_arg_text(causes[cause])},
+								7) > 0;
+}
+
+bool
+rp_waiting_remove(int64 partner_id, const RpFeedTable *table, const List *keys)
+{
+	static RpStatement any = {"SELECT FROM " RP_FEEDS_SCHEMA ".waiting WHERE" OF_TABLE " LIMIT 1",
+							  SPI_OK_SELECT, true};
+	RpArg args[] = {rp_arg_int8(partner_id), name_arg(table->schema), name_arg(table->name),
+					(RpArg) {BYTEAARRAYOID}};
+	Datum *values;
+	const ListCell *cell;
+
+	if (keys == NIL || rp_statement_execute(&any, args, 3) == 0)
+		return false;
+	values = palloc_array(Datum, list_length(keys));
+	foreach(cell, keys)
+		values[foreach_current_index(cell)] = block_arg(*(P2pBlock *) lfirst(cell)).value;
+	args[3].value = PointerGetDatum(
+		construct_array(values, list_length(keys), BYTEAOID, -1, false, TYPALIGN_INT));
+	return rows_delete("waiting", OF_TABLE " AND key_hash IN (SELECT sha256(k) FROM unnest($4) k)",
+					   args, lengthof(args));
+}
+
+void
+rp_waiting_clear(int64 partner_id, const RpTableState *table)
+{
+	table_forget("waiting", partner_id, table);
+}

@@ -1,0 +1,101 @@
+/*
+ * state.h
+ *	  What a receiver stores about each partner: its position, its tables, and the waiting keys.
+ */
+#ifndef RP_FEEDS_STATE_H
+#define RP_FEEDS_STATE_H
+
+#include "postgres.h"
+
+#include "datatype/timestamp.h"
+
+#include "feeds/table.h"
+#include "query/catalog.h"
+
+/* Where the comparison of a table is (comparison.c). ONLY APPEND. */
+typedef enum RpTablePhase
+{
+	RP_PHASE_NOT_SENT = 'n',
+	RP_PHASE_CURRENT = 'c', /* there is no comparison */
+	RP_PHASE_CHECKING = 'k',
+	RP_PHASE_LISTING = 'l',
+	RP_PHASE_COPYING = 'y',
+	RP_PHASE_FINISHING = 'f'
+} RpTablePhase;
+
+/* The receiver's own definition of a table. */
+typedef struct RpOwnDigest
+{
+	uint8 of_group[P2P_FEED_DIGEST_SIZE];
+	P2pId node;
+	uint8 of_node[P2P_FEED_DIGEST_SIZE]; /* also changes if a command rewrites the table there */
+} RpOwnDigest;
+
+typedef struct RpTableState
+{
+	P2pBlock schema;
+	P2pBlock name;
+	uint8 digest[P2P_FEED_DIGEST_SIZE]; /* the sender's; zeros if it does not send the table */
+	P2pBlock columns;                   /* as the sender has described them */
+	RpOwnDigest own;
+	RpTablePhase phase;
+	bool repeats;    /* another comparison must follow this one */
+	int64 started;   /* the round in which it began */
+	P2pBlock cursor; /* of the receiver while it is CHECKING, and then of the sender */
+	P2pBlock keys;   /* that the next rounds must check */
+	bool is_dirty;   /* not stored */
+} RpTableState;
+
+typedef struct RpReceiverState
+{
+	int64 round; /* counts the stored rounds */
+	P2pBlock position;
+	P2pFeedReason stopped; /* FINE, OTHER_GROUP or LOST */
+	TimestampTz stored_at;
+	List *tables; /* RpTableState * */
+} RpReceiverState;
+
+/* Create the tables of the state, as a schema change. ERROR if their schema exists. */
+void rp_state_create(void);
+/* The reverse. ERROR if the schema has other objects. */
+void rp_state_drop(void);
+
+/* Like rp_catalog_open(), for statements on these tables. ERROR unless a superuser owns them. */
+void rp_state_open(RpCatalog *catalog);
+
+/* Return the state for a partner, in CurrentMemoryContext. It is all zeros if there is none. */
+RpReceiverState *rp_state_read(int64 partner_id);
+/* Return the state of a table in a list, or NULL. */
+RpTableState *rp_table_state_find(const List *tables, P2pBlock schema, P2pBlock name);
+/* Store the state as the next round, with its dirty tables. Forget the tables in `dropped`. */
+void rp_state_store(int64 partner_id, RpReceiverState *state, const List *dropped);
+/* Delete the state of former partners. */
+void rp_state_sweep(const RpFeedDefinitions *definitions);
+
+/* Why a key is waiting. The table `waiting` has the texts in state.c. */
+typedef enum RpWaitCause
+{
+	RP_WAITS_NOT,
+	RP_WAITS_UNSETTLED,
+	RP_WAITS_DUPLICATE,
+	RP_WAITS_FILTER,
+	RP_WAITS_REFERENCED,
+	RP_WAITS_PARTITION
+} RpWaitCause;
+
+typedef struct RpWaitingKey
+{
+	P2pBlock schema;
+	P2pBlock name;
+	P2pBlock key;
+} RpWaitingKey;
+
+/* Return a random sample of the keys (RpWaitingKey *) that have begun to wait after `since`. */
+List *rp_waiting_sample(int64 partner_id, TimestampTz since);
+/* Let a key wait. Returns whether that has changed the table of waiting keys. */
+bool rp_waiting_add(int64 partner_id, const RpFeedTable *table, P2pBlock key, RpWaitCause cause);
+/* Let keys (P2pBlock *) wait no more. Returns whether any of them did. */
+bool rp_waiting_remove(int64 partner_id, const RpFeedTable *table, const List *keys);
+void rp_waiting_clear(int64 partner_id, const RpTableState *table);
+
+#endif /* RP_FEEDS_STATE_H */

@@ -1,0 +1,15 @@
+/*
+ * worker.h
+ *	  The feed worker.
+ */
+#ifndef RP_FEEDS_WORKER_H
+#define RP_FEEDS_WORKER_H
+
+#include "postgres.h"
+
+#include "node/shmem.h"
+
+/* Have the worker started if the group has partners. The health worker calls this, in a transaction. */
+void rp_feed_worker_start(RpNode *node);
+
+#endif /* RP_FEEDS_WORKER_H */

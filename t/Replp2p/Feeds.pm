@@ -1,0 +1,87 @@
+# Replp2p::Feeds: groups that are partners.
+#
+#   my ($hq, $shop) = map { feed_group($_, $schema) } [qw(a b)], ['s'];
+#   partners($hq, 'shop', $shop, 'hq');          the shop connects to all nodes of headquarters
+#   flow($hq, 'shop', $shop, 'hq', 'price', '{"shop_id": 7}');
+#   arrives($shop, 'price', '(7,1,10)', 'the shop has its price');
+package Replp2p::Feeds;
+
+use strict;
+use warnings;
+
+use Exporter 'import';
+use Replp2p;
+use Test::More;
+
+our @EXPORT = qw(feed_group partners partner_dsn flow rows_query arrives first_sql feed_state feeds_report);
+
+# Make a group with these nodes and this schema, whose rounds follow each other quickly. Options: of Replp2p->group().
+sub feed_group
+{
+	my ($names, $schema, %opt) = @_;
+
+	return Replp2p->group($names, %opt, schema => $schema, conf => "replp2p.feed_interval = 50ms\n" . ($opt{conf} // ''));
+}
+
+# Run SQL on the first node of a group.
+sub first_sql { return $_[0]->sql(($_[0]->names)[0], $_[1]) }
+
+# Return the dsn by which a role reaches all nodes of a group.
+sub partner_dsn
+{
+	my ($g, $role) = @_;
+
+	return sprintf('host=%s port=%s dbname=%s user=%s', join(',', ('127.0.0.1') x $g->names),
+		join(',', map { $_->port } $g->nodes), $Replp2p::DB, $role);
+}
+
+# Let the group $client connect to the group $server. Each name is that of the other group, and the first is also a role.
+sub partners
+{
+	my ($server, $client_name, $client, $server_name) = @_;
+
+	$server->ddl("CREATE ROLE $client_name LOGIN; SELECT replp2p.add_partner('$client_name', role => '$client_name')");
+	$client->ddl("SELECT replp2p.add_partner('$server_name', dsn => '@{[ partner_dsn($server, $client_name) ]}')");
+}
+
+# Let a table flow, with the filters of the sender and of the receiver.
+sub flow
+{
+	my ($sender, $receiver_name, $receiver, $sender_name, $table, @filters) = @_;
+	my ($sent, $received) = map { defined $filters[$_] ? "'$filters[$_]'" : 'NULL' } 0, 1;
+
+	$sender->ddl("SELECT replp2p.send_table('$receiver_name', '$table', $sent)");
+	$receiver->ddl("SET client_min_messages = error; SELECT replp2p.receive_table('$sender_name', '$table', $received)");
+}
+
+# Return a query for the rows of a table as one text, such as "(1,a) (2,b)".
+sub rows_query { return "SELECT coalesce(string_agg(r::text, ' ' ORDER BY r), 'none') FROM $_[0] r" }
+
+# Return the feeds as each running node of a group shows them.
+sub feeds_report
+{
+	my ($g) = @_;
+
+	return join "\n", map { "$_: " . (eval { $g->sql($_, 'TABLE replp2p.feeds; TABLE replp2p.waiting_rows') } // 'down') } $g->names;
+}
+
+# Test that a table gets these rows on the named nodes, or on all.
+sub arrives
+{
+	my ($g, $table, $rows, $what, @names) = @_;
+	local $Test::Builder::Level = $Test::Builder::Level + 1;
+
+	return ok(!grep({ !$g->eventually($_, rows_query($table), $rows) } @names ? @names : $g->names), $what)
+	  || diag(feeds_report($g)) && 0;
+}
+
+# Wait until a node shows this state for all feeds that meet a condition.
+sub feed_state
+{
+	my ($g, $name, $state, $condition) = @_;
+
+	return $g->eventually($name, 'SELECT string_agg(DISTINCT state, \', \') FROM replp2p.feeds WHERE ' . ($condition // 'true'), $state)
+	  || diag(feeds_report($g)) && 0;
+}
+
+1;
