@@ -177,12 +177,18 @@ COMMENT ON COLUMN replp2p.waiting_rows.key IS 'The key; null for a role that can
 COMMENT ON COLUMN replp2p.waiting_rows.reason IS 'duplicate, filter, referenced, no partition, or unsettled (displaced or being merged at the sender).';
 COMMENT ON COLUMN replp2p.waiting_rows.since IS 'Since when it waits.';
 
+CREATE FUNCTION replp2p._is_judged(token text)
+RETURNS boolean
+LANGUAGE C STRICT VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_is_judged';
+COMMENT ON FUNCTION replp2p._is_judged(text) IS
+'whether the displaced rows that the changes of the token allow to return are back on this node; internal';
+
 -- Other roles have no rights on these, whatever ALTER DEFAULT PRIVILEGES has given them.
 DO $$
 BEGIN
 	EXECUTE format('REVOKE ALL ON replp2p.removed_node, replp2p.applied_vector, replp2p.leader_mode,'
 				   ' replp2p.partners, replp2p.feeds, replp2p.waiting_rows FROM %1$s;'
-				   ' REVOKE ALL ON ROUTINE replp2p.add_partner, replp2p.drop_partner, replp2p.send_table,'
+				   ' REVOKE ALL ON ROUTINE replp2p._is_judged, replp2p.add_partner, replp2p.drop_partner, replp2p.send_table,'
 				   ' replp2p.receive_table, replp2p.stop_table, replp2p.refresh_feed, replp2p.set_feed_node, replp2p.feed,'
 				   ' replp2p.guard_received_rows, replp2p.get_partners, replp2p.get_feeds, replp2p.get_waiting_rows FROM %1$s',
 				   (SELECT concat_ws(', ', 'PUBLIC', string_agg(DISTINCT quote_ident(rolname), ', '))

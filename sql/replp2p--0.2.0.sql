@@ -1692,6 +1692,12 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_wait_for_token';
 COMMENT ON FUNCTION replp2p.wait_for_token(text, interval) IS
 'wait until everything that the token represents is applied on this node; later statements see it, except in a REPEATABLE READ transaction that has already begun';
 
+CREATE FUNCTION replp2p._is_judged(token text)
+RETURNS boolean
+LANGUAGE C STRICT VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_is_judged';
+COMMENT ON FUNCTION replp2p._is_judged(text) IS
+'whether the displaced rows that the changes of the token allow to return are back on this node; internal';
+
 CREATE FUNCTION replp2p.wait_for_replication(
 	token text DEFAULT NULL,
 	nodes integer DEFAULT NULL,

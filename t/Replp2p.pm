@@ -345,7 +345,8 @@ sub copy_of
 	return "COPY $table (v) FROM PROGRAM 'echo' CSV";
 }
 
-# Wait until every node has applied everything that the named nodes (default: all) have committed.
+# Wait until every node has applied everything that the named nodes (default: all) have committed, and
+# until the displaced rows that this frees have come back.
 sub sync
 {
 	my ($self, @from) = @_;
@@ -357,7 +358,18 @@ sub sync
 		{
 			$self->sql($name, "SELECT replp2p.wait_for_token('$token', '${PostgreSQL::Test::Utils::timeout_default} s')");
 		}
+		$self->_displaced_judged($name, @tokens);
 	}
+}
+
+# Wait until a node has judged its displaced rows after the transactions of some tokens. Release 0.1.0 cannot tell.
+sub _displaced_judged
+{
+	my ($self, $name, @tokens) = @_;
+	my $judged = CORE::join ' AND ', map { "replp2p._is_judged('$_')" } @tokens;
+
+	return if $self->sql($name, q{SELECT to_regproc('replp2p._is_judged') FROM replp2p.displaced_rows LIMIT 1}) eq '';
+	$self->eventually($name, "SELECT $judged") or confess "$name does not judge its displaced rows";
 }
 
 # Return a digest of the content of a table, independent of the order of rows.

@@ -19,6 +19,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Backlog qw(applied);
 
 my $g = Replp2p->group([ 'a', 'b', 'c' ], schema => <<'SQL');
 CREATE TABLE summed (id int PRIMARY KEY, u int UNIQUE, n int NOT NULL DEFAULT 0);
@@ -82,7 +83,7 @@ foreach my $restart (0, 1)
 	refuse($sum);
 	$g->sql('a', "BEGIN; DELETE FROM summed WHERE id = $two; INSERT INTO summed VALUES ($one, $u, 20 + $one); COMMIT");
 	ok(refused($sum), "$what: the sum is refused");
-	$g->sync('a');
+	applied($g, $_, 'a') foreach qw(b c);    # sync would wait for the follow-up
 	ok(stable('a'), "$what: what the client wrote is stable");
 	if ($restart)
 	{

@@ -19,6 +19,7 @@
 #include "utils/snapmgr.h"
 
 #include "compare/look.h"
+#include "node/progress/applied.h"
 #include "node/progress/progress.h"
 #include "node/progress/released.h"
 #include "query/catalog.h"
@@ -46,19 +47,6 @@ rp_followed_seq(RpNode *node)
 	return rp_origin_progress(node, RP_SELF).rechecked_seq;
 }
 
-/* Return whether apply has judged the displaced rows after all transactions of a vector. */
-static bool
-is_judged_after(RpNode *node, const P2pVector *vector)
-{
-	P2pVector *judged = palloc_object(P2pVector);
-	bool covers;
-
-	rp_vector_judged(node, judged);
-	covers = rp_vector_covers(node, judged, vector);
-	pfree(judged);
-	return covers;
-}
-
 /* Take snapshots until one has a vector that covers enough. */
 static void
 snapshot_take(RpLook *look, const P2pVector *covers)
@@ -71,7 +59,7 @@ snapshot_take(RpLook *look, const P2pVector *covers)
 		char *text;
 		P2pStamp stamp;
 
-		look->is_judged = is_judged_after(look->node, covers);
+		look->is_judged = rp_is_judged_after(look->node, covers);
 		look->snapshot = RegisterSnapshot(rp_snapshot_take(GetLatestSnapshot));
 		text = rp_snapshot_vector(look->node, look->snapshot);
 		if (text != NULL && rp_snapshot_vector_read(text, &look->vector, &stamp) &&

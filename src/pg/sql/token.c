@@ -8,7 +8,7 @@
  * until capture has decoded the WAL up to it. The captured vector then covers every earlier
  * commit, of all origins. Another node has reached the token when its applied vector covers it.
  *
- * None of the three functions assigns an xid or writes a row, so they work in read-only
+ * None of these functions assigns an xid or writes a row, so they work in read-only
  * transactions. A statement that waits and reads tables has already taken its snapshot, so only
  * later statements see the rows that it waited for.
  *
@@ -44,6 +44,7 @@
 
 PG_FUNCTION_INFO_V1(rp_current_token);
 PG_FUNCTION_INFO_V1(rp_wait_for_token);
+PG_FUNCTION_INFO_V1(rp_is_judged);
 PG_FUNCTION_INFO_V1(rp_wait_for_replication);
 
 /* How long current_token waits for capture. */
@@ -236,6 +237,20 @@ describe_missing(RpNode *node, const P2pVector *wanted, StringInfo out)
 	}
 	if (out->len == 0)
 		appendStringInfoString(out, "nothing any more");
+}
+
+/*
+ * SQL: _is_judged(token text) -> boolean. A displaced row returns after the transaction that frees
+ * its value. wait_for_token() does not wait for that, since any open transaction can prevent it.
+ */
+Datum
+rp_is_judged(PG_FUNCTION_ARGS)
+{
+	RpNode *node = rp_node_required();
+	P2pVector wanted;
+
+	token_read(node, RP_ARG_TEXT(0, "token"), &wanted);
+	PG_RETURN_BOOL(rp_is_judged_after(node, &wanted));
 }
 
 /*

@@ -89,6 +89,18 @@ apply_is_at(RpNode *node, const P2pVector *wanted, bool is_blocked)
 }
 
 bool
+rp_is_judged_after(RpNode *node, const P2pVector *wanted)
+{
+	P2pVector *judged = palloc_object(P2pVector);
+	bool covers;
+
+	rp_vector_judged(node, judged);
+	covers = rp_vector_covers(node, judged, wanted);
+	pfree(judged);
+	return covers;
+}
+
+bool
 rp_apply_works_on(RpNode *node, const P2pVector *wanted)
 {
 	return apply_is_at(node, wanted, true);

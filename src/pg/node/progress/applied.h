@@ -25,6 +25,8 @@ bool rp_captured_vector_await(RpNode *node, const P2pVector *wanted, int64 deadl
  */
 bool rp_applied_sleep(RpNode *node, int64 deadline_us, int64 longest_ms);
 
+/* Return whether apply has judged the displaced rows after all transactions in `wanted`. */
+bool rp_is_judged_after(RpNode *node, const P2pVector *wanted);
 /*
  * Return whether apply is working on an origin that is not yet applied up to its seq in `wanted`.
  * Waiting for a lock counts as working.
