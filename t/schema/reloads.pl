@@ -81,13 +81,15 @@ cases([qw(a b)],
 		my @outcomes;
 
 		$g->ddl(join '', map { "CREATE TABLE $_ (n int PRIMARY KEY);" } @tables);
+		$g->turn_is_free($_) foreach $g->names;    # the tables are no longer new
 		foreach my $attempt (1 .. 3)
 		{
 			my $migration = begun($g, 'a', 'SELECT');
 
 			foreach my $table (@tables)
 			{
-				$migration->query("ALTER TABLE $table DROP CONSTRAINT ${table}_pkey");
+				# Forced, or a precaution would close the table before the row is written.
+				$migration->query("SET replp2p.ddl_lock = force; ALTER TABLE $table DROP CONSTRAINT ${table}_pkey; RESET replp2p.ddl_lock");
 				$g->sql_as('postgres', 'b', "SET lock_timeout = 10; INSERT INTO $table VALUES ($attempt)");
 				$migration->query("ALTER TABLE $table ADD id serial PRIMARY KEY");
 				last if $migration->{stderr};
