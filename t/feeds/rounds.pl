@@ -86,7 +86,7 @@ my @cases = (
 	'The receiver can have a shorter key than the sender' => sub {
 		$hq->ddl('CREATE TABLE stock (id int PRIMARY KEY, shop_id int NOT NULL, n int); INSERT INTO stock VALUES (1, 7, 1), (2, 8, 2)');
 		$shop->ddl('CREATE TABLE stock (id int PRIMARY KEY, n int); INSERT INTO stock VALUES (1, 0), (3, 0)');
-		my ($commands) = error_of($hq, q{SELECT replp2p.send_table('shop', 'stock', '{"shop_id": 7}')}) =~ /HINT:.* run: (.*)/;
+		my ($commands) = error_of($hq, q{SELECT replp2p.send_table('shop', 'stock', '{"shop_id": 7}')}) =~ /HINT:.* run: ([^']*)/;
 		$hq->ddl($commands);
 		down('stock', '{"shop_id": 7}');
 		arrives($shop, 'stock', '(1,1)', 'the hint names the key that a filter needs');

@@ -55,20 +55,20 @@ rp_own_digests_agree(const RpOwnDigest *a, const RpOwnDigest *b)
 }
 
 bool
-rp_is_compared(const RpTableState *table)
+rp_is_compared(const RpReceivedTable *table)
 {
 	return table->phase != RP_PHASE_CURRENT && table->phase != RP_PHASE_NOT_SENT;
 }
 
-RpTableState *
-rp_comparison_next(const List *tables)
+RpReceivedTable *
+rp_feed_comparison_next(const List *tables)
 {
-	RpTableState *next = NULL;
+	RpReceivedTable *next = NULL;
 	const ListCell *cell;
 
 	foreach(cell, tables)
 	{
-		RpTableState *table = lfirst(cell);
+		RpReceivedTable *table = lfirst(cell);
 
 		if (rp_is_compared(table) && (next == NULL || table->started < next->started))
 			next = table;
@@ -78,7 +78,7 @@ rp_comparison_next(const List *tables)
 
 /* Beginning again each time could keep a large table from ever being complete. */
 void
-rp_comparison_start(RpTableState *state, int64 round)
+rp_feed_comparison_start(RpReceivedTable *state, int64 round)
 {
 	state->is_dirty = true;
 	if (rp_is_compared(state))
@@ -93,7 +93,7 @@ rp_comparison_start(RpTableState *state, int64 round)
 }
 
 static P2pFeedStep
-step_of(const RpTableState *state)
+step_of(const RpReceivedTable *state)
 {
 	if (state->keys.length > 0)
 		return P2P_STEP_CHECK;
@@ -104,7 +104,7 @@ step_of(const RpTableState *state)
 
 /* Return the hash of the row with a key, or 0 if there is none. */
 static uint64
-row_hash(const RpTableState *state, RpFeedTable *table, P2pBlock key)
+row_hash(const RpReceivedTable *state, RpFeedTable *table, P2pBlock key)
 {
 	RpScratch scratch = rp_scratch_begin();
 	const RpLeaf *leaf = rp_feed_row_find(table, key);
@@ -117,7 +117,7 @@ row_hash(const RpTableState *state, RpFeedTable *table, P2pBlock key)
 }
 
 void
-rp_comparison_ask(const RpTableState *state, RpFeedTable *table, uint32 budget, P2pFeedAsk *ask)
+rp_feed_comparison_ask(const RpReceivedTable *state, RpFeedTable *table, uint32 budget, P2pFeedAsk *ask)
 {
 	StringInfo piece = makeStringInfo();
 	P2pReader r = rp_block_reader(state->keys);
@@ -170,7 +170,7 @@ keys_lacking(RpFeedTable *table, P2pBlock listed)
 }
 
 void
-rp_comparison_follow(RpTableState *state, RpFeedTable *table, const P2pFeedPart *part)
+rp_feed_comparison_follow(RpReceivedTable *state, RpFeedTable *table, const P2pFeedPart *part)
 {
 	if (part->step == P2P_STEP_NONE)
 		return;
@@ -200,7 +200,7 @@ key_collect(RpFeedTable *table, RpLeaf *leaf, void *arg)
 }
 
 void
-rp_comparison_prepare(RpTableState *state, RpFeedTable *table, uint32 budget, int64 round)
+rp_feed_comparison_prepare(RpReceivedTable *state, RpFeedTable *table, uint32 budget, int64 round)
 {
 	NextKeys next = {makeStringInfo(), 0, (int) budget / 4};
 	bool is_first = state->cursor.length == 0;
@@ -212,7 +212,7 @@ rp_comparison_prepare(RpTableState *state, RpFeedTable *table, uint32 budget, in
 	{
 		state->phase = RP_PHASE_CURRENT;
 		if (state->repeats)
-			rp_comparison_start(state, round);
+			rp_feed_comparison_start(state, round);
 		return;
 	}
 	Assert(state->phase == RP_PHASE_CHECKING);

@@ -159,7 +159,7 @@ rp_add_partner(PG_FUNCTION_ARGS)
 		dsn_check(dsn);
 	if (definitions->node == NULL)
 	{
-		rp_state_create();
+		rp_feed_state_create();
 		definitions->node = rp_member_name(defining.node, RP_SELF);
 	}
 	if (rp_partner_find(definitions, name) == NULL)
@@ -258,7 +258,7 @@ rp_drop_partner(PG_FUNCTION_ARGS)
 	if (defining.definitions.partners != NIL)
 		rp_partners_publish(&defining.definitions);
 	else
-		rp_state_drop();
+		rp_feed_state_drop();
 	rp_event_report_at_commit(defining.node, (RpEvent) {RP_EVENT_FEED},
 							  "partner \"%s\" was dropped", name);
 	return defining_end(&defining);

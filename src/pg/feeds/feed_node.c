@@ -79,7 +79,7 @@ has_handed_over(const RpFeedDefinitions *definitions, const char *name)
 	RpCatalog catalog;
 	bool has;
 
-	rp_state_open(&catalog);
+	rp_feed_state_open(&catalog);
 	has = rp_statement_run(&query, args, lengthof(args)) > 0;
 	rp_catalog_close(&catalog);
 	return has;

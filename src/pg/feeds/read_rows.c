@@ -84,10 +84,11 @@ uint64
 rp_feed_row_hash(const uint8 *digest, P2pBlock row)
 {
 	uint8 hash[P2P_FEED_DIGEST_SIZE];
-	P2pReader r = rp_block_reader((P2pBlock) {hash, sizeof(hash)});
+	P2pReader r;
 
 	memcpy(hash, digest, sizeof(hash));
 	rp_digest_add(hash, row.bytes, row.length);
+	p2p_reader_init(&r, hash, sizeof(hash));
 	return p2p_get_u64(&r) | 1;
 }
 

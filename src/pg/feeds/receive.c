@@ -36,7 +36,7 @@ typedef struct ReceivedPart
 	P2pFeedPart part;
 	List *rows; /* RpReceivedRow * */
 	RpFeedTable *table;
-	RpTableState *state;
+	RpReceivedTable *state;
 } ReceivedPart;
 
 typedef struct Receiving
@@ -118,11 +118,11 @@ static void
 table_restart(const RpPartner *partner, ReceivedPart *received, int64 round)
 {
 	const P2pFeedPart *part = &received->part;
-	RpTableState *state = received->state;
+	RpReceivedTable *state = received->state;
 
 	if (part->outcome == P2P_PART_NOT_SENT && state->phase == RP_PHASE_NOT_SENT && !state->is_dirty)
 		return;
-	*state = (RpTableState) {part->schema, part->table, .phase = RP_PHASE_NOT_SENT,
+	*state = (RpReceivedTable) {part->schema, part->table, .phase = RP_PHASE_NOT_SENT,
 							 .is_dirty = true};
 	rp_waiting_clear(partner->id, state);
 	if (part->outcome == P2P_PART_NOT_SENT)
@@ -131,14 +131,14 @@ table_restart(const RpPartner *partner, ReceivedPart *received, int64 round)
 	memcpy(state->digest, part->digest, sizeof(state->digest));
 	state->columns = part->columns;
 	state->own = rp_own_digest(received->table);
-	rp_comparison_start(state, round);
+	rp_feed_comparison_start(state, round);
 }
 
 /* Match the columns as in the request. ERROR if the table has been altered since. */
 static void
 table_resume(ReceivedPart *received)
 {
-	RpTableState *state = received->state;
+	RpReceivedTable *state = received->state;
 	RpOwnDigest own;
 
 	if (state->phase == RP_PHASE_NOT_SENT ||
@@ -193,9 +193,9 @@ part_write(RpRoundWrites *writes, ReceivedPart *received, int64 round)
 		if (received->rows != NIL)
 			rp_received_rows_write(writes, received->table, received->rows);
 		writes->has_written |= waiting_update(writes->partner, received);
-		rp_comparison_follow(received->state, received->table, &received->part);
+		rp_feed_comparison_follow(received->state, received->table, &received->part);
 		if (received->part.compares)
-			rp_comparison_start(received->state, round);
+			rp_feed_comparison_start(received->state, round);
 	}
 	error_context_stack = context.previous;
 }
@@ -223,12 +223,12 @@ parts_open(const RpPartner *partner, const List *parts, RpReceiverState *state)
 		if (received->table == NULL)
 			continue;
 		feeds = list_delete_ptr(feeds, unconstify(RpFeed *, feed));
-		received->state = rp_table_state_find(others, part->schema, part->table);
+		received->state = rp_received_table_find(others, part->schema, part->table);
 		others = list_delete_ptr(others, received->state);
 		if (received->state == NULL)
 		{
-			received->state = palloc_object(RpTableState);
-			*received->state = (RpTableState) {.phase = RP_PHASE_NOT_SENT, .is_dirty = true};
+			received->state = palloc_object(RpReceivedTable);
+			*received->state = (RpReceivedTable) {.phase = RP_PHASE_NOT_SENT, .is_dirty = true};
 		}
 		state->tables = lappend(state->tables, received->state);
 	}
@@ -239,18 +239,18 @@ parts_open(const RpPartner *partner, const List *parts, RpReceiverState *state)
 static void
 comparisons_prepare(const Receiving *receiving, const RpReceiverState *state)
 {
-	RpTableState *prepared = NULL;
-	RpTableState *next;
+	RpReceivedTable *prepared = NULL;
+	RpReceivedTable *next;
 	const ListCell *cell;
 
-	while ((next = rp_comparison_next(state->tables)) != NULL && next != prepared)
+	while ((next = rp_feed_comparison_next(state->tables)) != NULL && next != prepared)
 	{
 		foreach(cell, receiving->parts)
 		{
 			ReceivedPart *received = lfirst(cell);
 
 			if (received->state == next)
-				rp_comparison_prepare(next, received->table, receiving->reply->budget, state->round);
+				rp_feed_comparison_prepare(next, received->table, receiving->reply->budget, state->round);
 		}
 		prepared = next;
 	}
@@ -262,7 +262,7 @@ references_check(Receiving *receiving, const RpRoundWrites *writes)
 	const ListCell *cell;
 
 	foreach(cell, writes->references)
-		receiving->must_repeat |= rp_references_check(lfirst(cell));
+		receiving->must_repeat |= rp_feed_references_check(lfirst(cell));
 	if (receiving->must_repeat)
 		ereport(ERROR, errcode(ERRCODE_FOREIGN_KEY_VIOLATION),
 				errmsg("the round would remove rows that others reference"));
@@ -302,7 +302,7 @@ answer_write(Receiving *receiving, const RpPartner *partner, RpReceiverState *st
 	state->position = answer->position;
 	state->stopped = P2P_FEED_FINE;
 	if (is_news)
-		rp_state_store(partner->id, state, dropped);
+		rp_feed_state_store(partner->id, state, dropped);
 }
 
 /* LOST is stored for good, because the sender cannot tell it any more once its logs are trimmed. */
@@ -312,7 +312,7 @@ stop_write(const Receiving *receiving, const RpPartner *partner, RpReceiverState
 	if (state->stopped == receiving->reply->reason)
 		return;
 	state->stopped = receiving->reply->reason;
-	rp_state_store(partner->id, state, NIL);
+	rp_feed_state_store(partner->id, state, NIL);
 	rp_event_report_at_commit(receiving->node, (RpEvent) {RP_EVENT_FEED},
 							  "the feed from partner \"%s\" has stopped: %s", partner->name,
 							  rp_feed_stop_text(state->stopped));
@@ -332,7 +332,7 @@ reply_write(void *arg)
 	if (partner == NULL || partner->id != ticket->end.partner_id ||
 		partner->feeds[RP_RECEIVE] == NIL)
 		return;
-	state = rp_state_read(partner->id);
+	state = rp_feed_state_read(partner->id);
 	if (state->round != ticket->round)
 		return;
 	if (receiving->reply->kind == P2P_FEED_ANSWER)

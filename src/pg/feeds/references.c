@@ -55,7 +55,7 @@ typedef struct ForeignKey
 	List *removals;
 } ForeignKey;
 
-struct RpReferences
+struct RpFeedReferences
 {
 	List *keys;
 };
@@ -101,10 +101,10 @@ key_read(Oid constraint, const RpPartner *partner)
 	return key;
 }
 
-RpReferences *
-rp_references_begin(Relation rel, const RpPartner *partner)
+RpFeedReferences *
+rp_feed_references_begin(Relation rel, const RpPartner *partner)
 {
-	RpReferences *references = palloc0_object(RpReferences);
+	RpFeedReferences *references = palloc0_object(RpFeedReferences);
 
 	for (int i = 0; rel->trigdesc != NULL && i < rel->trigdesc->numtriggers; i++)
 	{
@@ -139,7 +139,7 @@ values_vanish(const ForeignKey *key, TupleTableSlot *old, TupleTableSlot *new)
 }
 
 void
-rp_references_note(RpReferences *references, TupleTableSlot *old, TupleTableSlot *new,
+rp_feed_references_note(RpFeedReferences *references, TupleTableSlot *old, TupleTableSlot *new,
 				   bool *is_held)
 {
 	MemoryContext before;
@@ -224,7 +224,7 @@ removals_keep(ForeignKey *key, bool is_found)
 }
 
 bool
-rp_references_check(RpReferences *references)
+rp_feed_references_check(RpFeedReferences *references)
 {
 	bool any = false;
 	const ListCell *cell;

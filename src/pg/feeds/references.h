@@ -13,14 +13,14 @@
 #include "feeds/definitions.h"
 
 /* The foreign keys that reference one table, and the values that a round has removed there. */
-typedef struct RpReferences RpReferences;
+typedef struct RpFeedReferences RpFeedReferences;
 
 /* Find the foreign keys, in CurrentMemoryContext. Returns NULL if none counts. */
-RpReferences *rp_references_begin(Relation rel, const RpPartner *partner);
+RpFeedReferences *rp_feed_references_begin(Relation rel, const RpPartner *partner);
 /* Note that `old` is replaced by `new`, or deleted if that is NULL. `references` may be NULL. */
-void rp_references_note(RpReferences *references, TupleTableSlot *old, TupleTableSlot *new,
+void rp_feed_references_note(RpFeedReferences *references, TupleTableSlot *old, TupleTableSlot *new,
 						bool *is_held);
 /* Set the flag of each noted row that is still referenced. Returns whether there are any. */
-bool rp_references_check(RpReferences *references);
+bool rp_feed_references_check(RpFeedReferences *references);
 
 #endif /* RP_FEEDS_REFERENCES_H */

@@ -24,7 +24,7 @@
 typedef struct Requesting
 {
 	const RpReceiverState *state;
-	const RpTableState *compared; /* that has the piece of this round */
+	const RpReceivedTable *compared; /* that has the piece of this round */
 	List *waiting;
 	int64 waiting_bytes; /* that are left */
 	uint32 budget;
@@ -68,8 +68,8 @@ waiting_keys(Requesting *requesting, const RpFeedTable *table)
 static P2pFeedAsk
 table_ask(Requesting *requesting, RpFeedTable *table)
 {
-	const RpTableState *state =
-		rp_table_state_find(requesting->state->tables, table->schema, table->name);
+	const RpReceivedTable *state =
+		rp_received_table_find(requesting->state->tables, table->schema, table->name);
 	P2pFeedAsk ask = {table->schema, table->name};
 	uint8 *ignored;
 	RpOwnDigest own;
@@ -90,7 +90,7 @@ table_ask(Requesting *requesting, RpFeedTable *table)
 	ask.waiting = waiting_keys(requesting, table);
 	table->snapshot = requesting->snapshot;
 	if (state == requesting->compared)
-		rp_comparison_ask(state, table, requesting->budget, &ask);
+		rp_feed_comparison_ask(state, table, requesting->budget, &ask);
 	return ask;
 }
 
@@ -130,10 +130,10 @@ rp_feed_request(RpNode *node, const char *name, uint32 budget, RpTicket *ticket)
 	const RpReceiverState *state;
 
 	rp_feed_node_required(node, definitions);
-	requesting.state = state = rp_state_read(partner->id);
+	requesting.state = state = rp_feed_state_read(partner->id);
 	if (state->stopped == P2P_FEED_LOST)
 		return rp_wire_refusal(P2P_FEED_LOST, "");
-	requesting.compared = rp_comparison_next(state->tables);
+	requesting.compared = rp_feed_comparison_next(state->tables);
 	requesting.waiting = rp_waiting_sample(
 		partner->id, ticket->count % WAITING_ROUNDS == 0
 						 ? DT_NOBEGIN

@@ -58,7 +58,7 @@ static const char *const causes[] = {
 };
 
 void
-rp_state_create(void)
+rp_feed_state_create(void)
 {
 	const char *grantees = rp_catalog_text(
 		"SELECT concat_ws(', ', 'PUBLIC', string_agg(DISTINCT quote_ident(rolname), ', '))"
@@ -79,7 +79,7 @@ rp_state_create(void)
 }
 
 void
-rp_state_drop(void)
+rp_feed_state_drop(void)
 {
 	rp_publish_command("DROP TABLE " RP_FEEDS_SCHEMA ".positions, " RP_FEEDS_SCHEMA
 					   ".tables, " RP_FEEDS_SCHEMA ".waiting, " RP_FEEDS_SCHEMA ".handovers");
@@ -107,7 +107,7 @@ owners_check(void)
 }
 
 void
-rp_state_open(RpCatalog *catalog)
+rp_feed_state_open(RpCatalog *catalog)
 {
 	owners_check();
 	rp_catalog_open(catalog);
@@ -146,12 +146,12 @@ column_name(uint64 row, int column)
 	return rp_wire_text(pstrdup(NameStr(*DatumGetName(rp_column(row, column)))));
 }
 
-static RpTableState *
+static RpReceivedTable *
 table_read(uint64 row)
 {
-	RpTableState *table = palloc_object(RpTableState);
+	RpReceivedTable *table = palloc_object(RpReceivedTable);
 
-	*table = (RpTableState) {.schema = column_name(row, 1),
+	*table = (RpReceivedTable) {.schema = column_name(row, 1),
 							 .name = column_name(row, 2),
 							 .columns = column_block(row, 4),
 							 .phase = (RpTablePhase) DatumGetChar(rp_column(row, 6)),
@@ -166,7 +166,7 @@ table_read(uint64 row)
 
 /* The round is read first. If the tables are of a later one, the answer is discarded. */
 RpReceiverState *
-rp_state_read(int64 partner_id)
+rp_feed_state_read(int64 partner_id)
 {
 	static RpStatement of_partner = {"SELECT round, position, stopped, stored_at"
 									 " FROM " RP_FEEDS_SCHEMA ".positions WHERE partner_id = $1",
@@ -181,7 +181,7 @@ rp_state_read(int64 partner_id)
 	RpCatalog catalog;
 	uint64 n;
 
-	rp_state_open(&catalog);
+	rp_feed_state_open(&catalog);
 	n = rp_statement_run(&of_partner, &id, 1);
 	MemoryContextSwitchTo(memory);
 	if (n > 0)
@@ -196,14 +196,14 @@ rp_state_read(int64 partner_id)
 	return state;
 }
 
-RpTableState *
-rp_table_state_find(const List *tables, P2pBlock schema, P2pBlock name)
+RpReceivedTable *
+rp_received_table_find(const List *tables, P2pBlock schema, P2pBlock name)
 {
 	const ListCell *cell;
 
 	foreach(cell, tables)
 	{
-		RpTableState *table = lfirst(cell);
+		RpReceivedTable *table = lfirst(cell);
 
 		if (rp_blocks_are_equal(table->name, name) && rp_blocks_are_equal(table->schema, schema))
 			return table;
@@ -212,7 +212,7 @@ rp_table_state_find(const List *tables, P2pBlock schema, P2pBlock name)
 }
 
 static void
-table_store(int64 partner_id, const RpTableState *table)
+table_store(int64 partner_id, const RpReceivedTable *table)
 {
 	RpArg args[] = {rp_arg_int8(partner_id),
 					name_arg(table->schema),
@@ -246,7 +246,7 @@ rows_delete(const char *table, const char *condition, const RpArg *args, int nar
 }
 
 static void
-table_forget(const char *state_table, int64 partner_id, const RpTableState *table)
+table_forget(const char *state_table, int64 partner_id, const RpReceivedTable *table)
 {
 	RpArg args[] = {rp_arg_int8(partner_id), name_arg(table->schema), name_arg(table->name)};
 
@@ -254,7 +254,7 @@ table_forget(const char *state_table, int64 partner_id, const RpTableState *tabl
 }
 
 void
-rp_state_store(int64 partner_id, RpReceiverState *state, const List *dropped)
+rp_feed_state_store(int64 partner_id, RpReceiverState *state, const List *dropped)
 {
 	static RpStatement upsert = {
 		"INSERT INTO " RP_FEEDS_SCHEMA ".positions VALUES ($1, $2, $3, $4, now())"
@@ -268,7 +268,7 @@ rp_state_store(int64 partner_id, RpReceiverState *state, const List *dropped)
 	(void) rp_statement_execute(&upsert, args, lengthof(args));
 	foreach(cell, state->tables)
 	{
-		if (((RpTableState *) lfirst(cell))->is_dirty)
+		if (((RpReceivedTable *) lfirst(cell))->is_dirty)
 			table_store(partner_id, lfirst(cell));
 	}
 	foreach(cell, dropped)
@@ -279,7 +279,7 @@ rp_state_store(int64 partner_id, RpReceiverState *state, const List *dropped)
 }
 
 void
-rp_state_sweep(const RpFeedDefinitions *definitions)
+rp_feed_state_sweep(const RpFeedDefinitions *definitions)
 {
 	Datum *ids = palloc_array(Datum, list_length(definitions->partners) + 1);
 	const ListCell *cell;
@@ -310,7 +310,7 @@ rp_waiting_sample(int64 partner_id, TimestampTz since)
 	RpCatalog catalog;
 	uint64 n;
 
-	rp_state_open(&catalog);
+	rp_feed_state_open(&catalog);
 	n = rp_statement_run(&query, args, lengthof(args));
 	MemoryContextSwitchTo(memory);
 	for (uint64 row = 0; row < n; row++)
@@ -382,7 +382,7 @@ rp_waiting_remove(int64 partner_id, const RpFeedTable *table, const List *keys)
 }
 
 void
-rp_waiting_clear(int64 partner_id, const RpTableState *table)
+rp_waiting_clear(int64 partner_id, const RpReceivedTable *table)
 {
 	table_forget("waiting", partner_id, table);
 }

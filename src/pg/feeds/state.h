@@ -31,7 +31,7 @@ typedef struct RpOwnDigest
 	uint8 of_node[P2P_FEED_DIGEST_SIZE]; /* also changes if a command rewrites the table there */
 } RpOwnDigest;
 
-typedef struct RpTableState
+typedef struct RpReceivedTable
 {
 	P2pBlock schema;
 	P2pBlock name;
@@ -44,7 +44,7 @@ typedef struct RpTableState
 	P2pBlock cursor; /* of the receiver while it is CHECKING, and then of the sender */
 	P2pBlock keys;   /* that the next rounds must check */
 	bool is_dirty;   /* not stored */
-} RpTableState;
+} RpReceivedTable;
 
 typedef struct RpReceiverState
 {
@@ -52,25 +52,25 @@ typedef struct RpReceiverState
 	P2pBlock position;
 	P2pFeedReason stopped; /* FINE, OTHER_GROUP or LOST */
 	TimestampTz stored_at;
-	List *tables; /* RpTableState * */
+	List *tables; /* RpReceivedTable * */
 } RpReceiverState;
 
 /* Create the tables of the state, as a schema change. ERROR if their schema exists. */
-void rp_state_create(void);
+void rp_feed_state_create(void);
 /* The reverse. ERROR if the schema has other objects. */
-void rp_state_drop(void);
+void rp_feed_state_drop(void);
 
 /* Like rp_catalog_open(), for statements on these tables. ERROR unless a superuser owns them. */
-void rp_state_open(RpCatalog *catalog);
+void rp_feed_state_open(RpCatalog *catalog);
 
 /* Return the state for a partner, in CurrentMemoryContext. It is all zeros if there is none. */
-RpReceiverState *rp_state_read(int64 partner_id);
+RpReceiverState *rp_feed_state_read(int64 partner_id);
 /* Return the state of a table in a list, or NULL. */
-RpTableState *rp_table_state_find(const List *tables, P2pBlock schema, P2pBlock name);
+RpReceivedTable *rp_received_table_find(const List *tables, P2pBlock schema, P2pBlock name);
 /* Store the state as the next round, with its dirty tables. Forget the tables in `dropped`. */
-void rp_state_store(int64 partner_id, RpReceiverState *state, const List *dropped);
+void rp_feed_state_store(int64 partner_id, RpReceiverState *state, const List *dropped);
 /* Delete the state of former partners. */
-void rp_state_sweep(const RpFeedDefinitions *definitions);
+void rp_feed_state_sweep(const RpFeedDefinitions *definitions);
 
 /* Why a key is waiting. The table `waiting` has the texts in state.c. */
 typedef enum RpWaitCause
@@ -96,6 +96,6 @@ List *rp_waiting_sample(int64 partner_id, TimestampTz since);
 bool rp_waiting_add(int64 partner_id, const RpFeedTable *table, P2pBlock key, RpWaitCause cause);
 /* Let keys (P2pBlock *) wait no more. Returns whether any of them did. */
 bool rp_waiting_remove(int64 partner_id, const RpFeedTable *table, const List *keys);
-void rp_waiting_clear(int64 partner_id, const RpTableState *table);
+void rp_waiting_clear(int64 partner_id, const RpReceivedTable *table);
 
 #endif /* RP_FEEDS_STATE_H */

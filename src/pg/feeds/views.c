@@ -86,7 +86,7 @@ view_make(RpNode *node, const RpFeedDefinitions *definitions, const RpPartner *p
 		return view;
 	view.all = rp_partner_status(node, partner->id);
 	view.status = view.all.of[direction];
-	view.state = direction == RP_RECEIVE ? rp_state_read(partner->id) : NULL;
+	view.state = direction == RP_RECEIVE ? rp_feed_state_read(partner->id) : NULL;
 	if (direction == RP_SEND && partner->dsn == NULL)
 	{
 		view.runs_here = view.status.done_at != 0 || view.status.reason != P2P_FEED_FINE;
@@ -115,7 +115,7 @@ is_unasked(const FeedView *view, Oid table)
 }
 
 static const char *
-state_name(const FeedView *view, const RpFeed *feed, const RpTableState *table)
+state_name(const FeedView *view, const RpFeed *feed, const RpReceivedTable *table)
 {
 	const RpFeedStatus *status = &view->status;
 
@@ -142,7 +142,7 @@ state_name(const FeedView *view, const RpFeed *feed, const RpTableState *table)
 
 /* Return the columns that only the sender has. This takes no lock on the table. */
 static List *
-columns_missing(Oid relid, const RpTableState *table)
+columns_missing(Oid relid, const RpReceivedTable *table)
 {
 	List *names = NIL;
 
@@ -167,13 +167,13 @@ static void
 feed_add(RpRow *row, const FeedView *view, const RpFeed *feed)
 {
 	const char *name = get_rel_name(feed->table);
-	const RpTableState *table = NULL;
+	const RpReceivedTable *table = NULL;
 	RpFeedStatus status = view->runs_here ? view->status : (RpFeedStatus) {0};
 
 	if (name == NULL)
 		return;
 	if (view->state != NULL)
-		table = rp_table_state_find(view->state->tables,
+		table = rp_received_table_find(view->state->tables,
 									rp_wire_text(get_namespace_name(get_rel_namespace(feed->table))),
 									rp_wire_text(name));
 	if (view->state != NULL && view->state->stopped != P2P_FEED_FINE)
@@ -231,7 +231,7 @@ waiting_add(RpRow *row, const RpFeed *feed, int64 partner_id)
 	if (name == NULL)
 		return;
 	shows_key = rp_table_is_readable(feed->table);
-	rp_state_open(&catalog);
+	rp_feed_state_open(&catalog);
 	n = rp_catalog_run("SELECT key_values, reason, since FROM " RP_FEEDS_SCHEMA ".waiting"
 					   " WHERE partner_id = $1 AND schema_name = $2 AND table_name = $3",
 					   SPI_OK_SELECT,

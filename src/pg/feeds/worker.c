@@ -122,7 +122,7 @@ plan_make(void *arg)
 	else if (!worker->has_lines || worker->hash != definitions->hash)
 	{
 		lines_adjust(worker, definitions->partners);
-		rp_state_sweep(definitions);
+		rp_feed_state_sweep(definitions);
 		worker->has_lines = true;
 		worker->hash = definitions->hash;
 	}

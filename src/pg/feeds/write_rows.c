@@ -46,7 +46,7 @@ typedef struct Destination
 	RpOpenRelation *open;
 	RpRowTarget checked;
 	Oid role; /* that also evaluates the CHECK constraints */
-	RpReferences *references;
+	RpFeedReferences *references;
 } Destination;
 
 /* How the values of a column are read. */
@@ -134,7 +134,7 @@ destination_of(Writing *writing, int number)
 	writing->destinations[number] = destination = palloc_object(Destination);
 	*destination = (Destination) {leaf, rp_relation_open(map), rp_row_target(leaf->rel)};
 	destination->role = destination_role(destination->open);
-	destination->references = rp_references_begin(leaf->rel, writing->round->partner);
+	destination->references = rp_feed_references_begin(leaf->rel, writing->round->partner);
 	if (destination->references != NULL)
 		writing->round->references = lappend(writing->round->references, destination->references);
 	for (int i = 0; i < writing->table->ncolumns; i++)
@@ -251,7 +251,7 @@ stored_delete(Writing *writing, Destination *destination, TupleTableSlot *stored
 static void
 local_delete(Writing *writing, Destination *destination, RpReceivedRow *row)
 {
-	rp_references_note(destination->references, destination->open->local, NULL, &row->is_held);
+	rp_feed_references_note(destination->references, destination->open->local, NULL, &row->is_held);
 	stored_delete(writing, destination, destination->open->local);
 }
 
@@ -298,7 +298,7 @@ incoming_store(Writing *writing, Destination *destination, RpReceivedRow *row, b
 	if (fits)
 		deferred_add(writing, destination, row, unchecked);
 	if (is_update)
-		rp_references_note(destination->references, open->local,
+		rp_feed_references_note(destination->references, open->local,
 						   fits && unchecked == NIL ? open->store : NULL, &row->is_held);
 	writing->round->has_written |= fits;
 	return fits;
