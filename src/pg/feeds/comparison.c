@@ -60,6 +60,17 @@ rp_is_compared(const RpReceivedTable *table)
 	return table->phase != RP_PHASE_CURRENT && table->phase != RP_PHASE_NOT_SENT;
 }
 
+/* The request and the answer list the tables in different orders, so the names break a tie. */
+static bool
+is_earlier(const RpReceivedTable *a, const RpReceivedTable *b)
+{
+	int order = rp_blocks_compare(a->schema, b->schema);
+
+	if (a->started != b->started)
+		return a->started < b->started;
+	return (order != 0 ? order : rp_blocks_compare(a->name, b->name)) < 0;
+}
+
 RpReceivedTable *
 rp_feed_comparison_next(const List *tables)
 {
@@ -70,7 +81,7 @@ rp_feed_comparison_next(const List *tables)
 	{
 		RpReceivedTable *table = lfirst(cell);
 
-		if (rp_is_compared(table) && (next == NULL || table->started < next->started))
+		if (rp_is_compared(table) && (next == NULL || is_earlier(table, next)))
 			next = table;
 	}
 	return next;

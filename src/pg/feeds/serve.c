@@ -130,6 +130,8 @@ rp_feed(PG_FUNCTION_ARGS)
 	rp_setting_override("client_min_messages", "error");
 	rp_setting_override("exit_on_error", "off"); /* an ERROR would reach the partner as FATAL */
 	rp_setting_override("lock_timeout", LOCK_TIMEOUT);
+	(void) set_config_option("deadlock_timeout", RP_FEED_DEADLOCK_TIMEOUT, PGC_SUSET, PGC_S_SESSION,
+							 GUC_ACTION_SAVE, true, 0, false);
 	error = rp_attempt_if(message_serve, &serving, rp_is_no_cancellation);
 	if (error != NULL)
 	{

@@ -29,7 +29,15 @@ rp_wire_reserve(StringInfo out, P2pWriter *w)
 bool
 rp_blocks_are_equal(P2pBlock a, P2pBlock b)
 {
-	return a.length == b.length && (a.length == 0 || memcmp(a.bytes, b.bytes, a.length) == 0);
+	return rp_blocks_compare(a, b) == 0;
+}
+
+int
+rp_blocks_compare(P2pBlock a, P2pBlock b)
+{
+	if (a.length != b.length)
+		return a.length < b.length ? -1 : 1;
+	return a.length == 0 ? 0 : memcmp(a.bytes, b.bytes, a.length);
 }
 
 P2pBlock

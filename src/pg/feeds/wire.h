@@ -16,6 +16,9 @@
 /* An ERROR with this code becomes the refusal ELSEWHERE. */
 #define RP_FEED_ELSEWHERE ERRCODE_CANNOT_CONNECT_NOW
 
+/* A round looks for a deadlock sooner than a client, so that the round is the one that fails. */
+#define RP_FEED_DEADLOCK_TIMEOUT "50ms"
+
 /* Append `value` to a StringInfo, with one of the functions p2p_put_*(). */
 #define RP_WIRE_PUT(out, put, value) \
 	do \
@@ -45,6 +48,8 @@ rp_block_reader(P2pBlock block)
 	return r;
 }
 
+/* Return a number below, at or above 0. Shorter blocks come first. */
+int rp_blocks_compare(P2pBlock a, P2pBlock b);
 bool rp_blocks_are_equal(P2pBlock a, P2pBlock b);
 /* Return a copy of a block in CurrentMemoryContext. */
 P2pBlock rp_block_copy(P2pBlock block);

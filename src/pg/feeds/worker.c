@@ -183,6 +183,7 @@ rp_feed_main(Datum dboid)
 	rp_owners_limit();
 	rp_leader_serve_helper();
 	SetConfigOption("lock_timeout", LOCK_TIMEOUT, PGC_SUSET, PGC_S_OVERRIDE);
+	SetConfigOption("deadlock_timeout", RP_FEED_DEADLOCK_TIMEOUT, PGC_SUSET, PGC_S_OVERRIDE);
 	/* capture reads only what is flushed */
 	SetConfigOption("synchronous_commit", "local", PGC_SUSET, PGC_S_OVERRIDE);
 	for (;;)
