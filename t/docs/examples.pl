@@ -1,6 +1,7 @@
 # The documentation is correct:
 #   - Every SQL example of README.md and contrib/docs runs on two nodes. They are set up as
 #     README.md says, with its lines for postgresql.conf and pg_hba.conf, and its five steps.
+#     Those of feeds.md need several groups, and run in feeds.pl.
 #   - The reference has every function, view, column and setting that exists, and no other.
 #     Each function has a heading and an example. These examples run in a second group.
 #     Each column has its description as its comment.
@@ -88,7 +89,7 @@ my @places = (
 my %remembered;    # results of functions that later statements need
 
 my @last;          # examples after which there is no group of two any more
-foreach my $name (grep { !/reference|leader/ } @names)
+foreach my $name (grep { !/reference|leader|feeds/ } @names)
 {
 	foreach my $example (examples($page{$name}))
 	{
@@ -266,7 +267,7 @@ SELECT proname || '(' || coalesce((
 FROM pg_proc WHERE pronamespace = 'replp2p'::regnamespace AND NOT proname ^@ '_'
 SQL
 # not for users
-my $internal = qr/^(?:get_stat_|get_events|get_sequences|get_schema_turn|get_placements|get_dumped_settings|set_sequence|send_notification|check_copied_row|get_table_handlers|(?:node|group|publisher)_fingerprint|get_protocol_versions|bind_restored_setting|check_prerequisites|refuse_rewrite)/;
+my $internal = qr/^(?:get_stat_|get_events|get_sequences|get_schema_turn|get_placements|get_partners|get_feeds|get_waiting_rows|guard_received_rows|get_dumped_settings|set_sequence|send_notification|check_copied_row|get_table_handlers|(?:node|group|publisher)_fingerprint|get_protocol_versions|bind_restored_setting|check_prerequisites|refuse_rewrite)/;
 same_lists(\@there, \@functions, 'functions');
 
 # results
