@@ -35,7 +35,7 @@ void rp_sender_required(RpNode *node);
  */
 P2pFeedReason rp_span_begin(RpSpan *span, RpNode *node, const P2pFeedPosition *asked,
 							const P2pFeedPosition *known);
-/* Note in span->position that the receiver's rows may depend on each transaction of the snapshot. */
+/* Note in span->position that the receiver may depend on each transaction of the snapshot. */
 void rp_span_need_all(RpSpan *span);
 
 #endif /* RP_FEEDS_POSITION_H */

@@ -18,7 +18,7 @@
 #include "support/settings.h"
 
 #define STORE_AFTER_US USECS_PER_MINUTE
-/* Most keys wait briefly. After so many intervals, one is asked for only in one of so many rounds. */
+/* After so many intervals, a waiting key is asked for only in one of so many rounds. */
 #define WAITING_ROUNDS 5
 
 typedef struct Requesting

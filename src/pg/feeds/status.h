@@ -43,7 +43,7 @@ typedef struct RpFeeds
 	RpPartnerStatus partners[RP_MAX_PARTNERS];
 } RpFeeds;
 
-/* Return the entry of a partner; make one if necessary. The caller has locked RpFeeds for writing. */
+/* Return the entry of a partner, or a new one. The caller has locked RpFeeds for writing. */
 RpPartnerStatus *rp_partner_status_enter(RpNode *node, int64 partner_id);
 /* Return a copy of the entry of a partner, or zeros. */
 RpPartnerStatus rp_partner_status(RpNode *node, int64 partner_id);

@@ -9,7 +9,7 @@
 
 #include "node/shmem.h"
 
-/* Have the worker started if the group has partners. The health worker calls this, in a transaction. */
+/* Have the worker started if the group has partners. Needs a transaction. */
 void rp_feed_worker_start(RpNode *node);
 
 #endif /* RP_FEEDS_WORKER_H */

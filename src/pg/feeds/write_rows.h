@@ -21,7 +21,7 @@ typedef struct RpReceivedRow
 typedef struct RpRoundWrites
 {
 	const RpPartner *partner;
-	List *references; /* RpFeedReferences *, for rp_feed_references_check() at the end of the round */
+	List *references; /* RpFeedReferences *, which are checked at the end of the round */
 	bool has_written;
 } RpRoundWrites;
 
