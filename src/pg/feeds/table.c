@@ -264,7 +264,7 @@ rp_feed_columns_choose(RpFeedTable *table)
 }
 
 pg_noreturn static void
-column_refuse(const RpFeedTable *table, const char *name, const char *problem)
+match_refuse(const RpFeedTable *table, const char *name, const char *problem)
 {
 	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			errmsg("cannot receive table \"%s\", because column \"%s\" %s",
@@ -284,14 +284,14 @@ filled_columns_add(RpFeedTable *table)
 		const char *name = ((RpCondition *) lfirst(cell))->column;
 
 		if (column_find(table, name) < 0 && column_add(table, name)->one == NULL)
-			column_refuse(table, name, "is not sent, and has several values in the filter");
+			match_refuse(table, name, "is not sent, and has several values in the filter");
 	}
 	foreach(cell, key_names(table->rel))
 	{
 		int i = column_find(table, lfirst(cell));
 
 		if (i < 0 || (i >= table->nkeys && i < table->nsent))
-			column_refuse(table, lfirst(cell), "is only in the receiver's key");
+			match_refuse(table, lfirst(cell), "is only in the receiver's key");
 	}
 }
 
@@ -313,7 +313,7 @@ rp_feed_columns_match(RpFeedTable *table, P2pBlock described)
 			rp_wire_refuse();
 		table->nkeys += sent.is_key;
 		if (column_add(table, name)->is_ignored && sent.is_key && !sent.is_fixed)
-			column_refuse(table, name, "is in the sender's key, and the receiver lacks it");
+			match_refuse(table, name, "is in the sender's key, and the receiver lacks it");
 	}
 	if (table->nkeys == 0)
 		rp_wire_refuse();

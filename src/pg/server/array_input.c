@@ -32,5 +32,6 @@ rp_array_split(Oid element, char *string)
 	fmgr_info(texts.typiofunc, &texts.proc);
 	fmgr_info(F_ARRAY_IN, &input);
 	input.fn_extra = &texts;
+	/* no code of users: the elements are read as texts */
 	return DatumGetArrayTypeP(InputFunctionCall(&input, string, TEXTOID, -1));
 }

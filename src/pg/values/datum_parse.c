@@ -50,11 +50,13 @@ fields_split(char *string, int n)
 	Datum *values = palloc_array(Datum, n);
 	bool *nulls = palloc_array(bool, n);
 	HeapTupleData record = {0};
+	Datum read;
 
 	for (int i = 1; i <= n; i++)
 		TupleDescInitEntry(desc, (AttrNumber) i, NULL, TEXTOID, -1, 0);
-	record.t_data = (HeapTupleHeader) DatumGetPointer(
-		OidInputFunctionCall(F_RECORD_IN, string, RECORDOID, rp_tupdesc_finish(desc)->tdtypmod));
+	/* no code of users: all fields are texts */
+	read = OidInputFunctionCall(F_RECORD_IN, string, RECORDOID, rp_tupdesc_finish(desc)->tdtypmod);
+	record.t_data = (HeapTupleHeader) DatumGetPointer(read);
 	record.t_len = HeapTupleHeaderGetDatumLength(record.t_data);
 	heap_deform_tuple(&record, desc, values, nulls);
 	for (int i = 0; i < n; i++)
@@ -121,10 +123,15 @@ static Datum
 array_parse(Oid element, char *string)
 {
 	Oid base = getBaseType(element);
-	ArrayType *array = is_container(base)
-						   ? elements_parse(base, rp_array_split(element, string))
-						   : DatumGetArrayTypeP(OidInputFunctionCall(F_ARRAY_IN, string, base, -1));
+	ArrayType *array;
 
+	if (is_container(base))
+		array = elements_parse(base, rp_array_split(element, string));
+	else
+	{
+		/* no code of users: the elements contain no domain */
+		array = DatumGetArrayTypeP(OidInputFunctionCall(F_ARRAY_IN, string, base, -1));
+	}
 	ARR_ELEMTYPE(array) = element;
 	return PointerGetDatum(array);
 }
@@ -203,6 +210,7 @@ rp_datum_parse(Oid type, char *string)
 	if (!is_container(type))
 	{
 		getTypeInputInfo(type, &input, &ioparam);
+		/* no code of users: the type contains no domain */
 		return OidInputFunctionCall(input, string, ioparam, -1);
 	}
 	switch (get_typtype(type))
