@@ -89,6 +89,30 @@ COMMENT ON TABLE replp2p.leader_mode IS 'has a row while the group has a leader,
 -- Feeds (src/pg/feeds)
 --
 
+CREATE OR REPLACE FUNCTION replp2p._placement_refusals(placed oid)
+RETURNS TABLE (why text)
+LANGUAGE sql STABLE AS $$
+	SELECT why
+	FROM replp2p.tables t, LATERAL (VALUES
+		(identity = 'none',
+		 'It has no primary key that identifies its rows on all nodes.'),
+		(handler <> 'last_writer_wins' OR merges IS NOT NULL,
+		 'It has a conflict handler or a column merge.'),
+		((SELECT count(*) > 1 FROM pg_index WHERE indrelid = placed AND (indisunique OR indisexclusion)),
+		 'It has a second unique key, or an exclusion constraint. Some of its rows can be in the view displaced.'),
+		(EXISTS (SELECT FROM pg_constraint WHERE contype = 'f' AND placed IN (conrelid, confrelid)),
+		 'A foreign key connects it with another table. A node could check that only if it had the rows of both.'),
+		((SELECT relam <> (SELECT oid FROM pg_am WHERE amname = 'heap') FROM pg_class WHERE oid = placed),
+		 'Its access method is not heap.'),
+		(EXISTS (SELECT FROM pg_trigger WHERE tgrelid = placed AND tgtype & 32 > 0 AND tgenabled IN ('A', 'R')),
+		 'It has a trigger for TRUNCATE that also fires for changes of other nodes.'),
+		(EXISTS (SELECT FROM pg_seclabel WHERE provider = 'replp2p_feeds'
+				 AND (objoid = placed OR objoid IN (SELECT pg_partition_ancestors(placed)))),
+		 'It is sent to a partner, or received from one.')
+	) refusal (holds, why)
+	WHERE t.relation = placed AND holds
+$$;
+
 CREATE FUNCTION replp2p.add_partner(partner name, role name DEFAULT NULL, dsn text DEFAULT NULL) RETURNS void
 LANGUAGE C AS 'MODULE_PATHNAME', 'rp_add_partner';
 COMMENT ON FUNCTION replp2p.add_partner(name, name, text) IS

@@ -2885,7 +2885,10 @@ LANGUAGE sql STABLE AS $$
 		((SELECT relam <> (SELECT oid FROM pg_am WHERE amname = 'heap') FROM pg_class WHERE oid = placed),
 		 'Its access method is not heap.'),
 		(EXISTS (SELECT FROM pg_trigger WHERE tgrelid = placed AND tgtype & 32 > 0 AND tgenabled IN ('A', 'R')),
-		 'It has a trigger for TRUNCATE that also fires for changes of other nodes.')
+		 'It has a trigger for TRUNCATE that also fires for changes of other nodes.'),
+		(EXISTS (SELECT FROM pg_seclabel WHERE provider = 'replp2p_feeds'
+				 AND (objoid = placed OR objoid IN (SELECT pg_partition_ancestors(placed)))),
+		 'It is sent to a partner, or received from one.')
 	) refusal (holds, why)
 	WHERE t.relation = placed AND holds
 $$;

@@ -174,6 +174,28 @@ replp2p_flow:
         usage: "COUNTER"
         description: "Sum of their waits"
 
+replp2p_feed:
+  query: |
+    SELECT partner, direction, state, count(*) AS tables, extract(epoch FROM max(lag)) AS lag_seconds
+    FROM replp2p.feeds GROUP BY 1, 2, 3
+  master: true
+  metrics:
+    - partner:
+        usage: "LABEL"
+        description: "Name of the other group"
+    - direction:
+        usage: "LABEL"
+        description: "send or receive"
+    - state:
+        usage: "LABEL"
+        description: "As in the view feeds"
+    - tables:
+        usage: "GAUGE"
+        description: "Number of tables whose feed is in this state"
+    - lag_seconds:
+        usage: "GAUGE"
+        description: "Time since their last round on this node"
+
 replp2p_server:
   query: |
     SELECT requests_served AS requests_served_total, bytes_sent AS bytes_sent_total,

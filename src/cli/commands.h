@@ -50,5 +50,6 @@ int command_leader(void);
 int command_serve(void);
 int command_events(void);
 int command_config(void);
+int command_feed(void);
 
 #endif /* CLI_COMMANDS_H */

@@ -54,6 +54,9 @@ bool result_await(PGconn *conn, int timeout_ms);
 #define POOLER_MESSAGE "the connection leads through a pooler"
 bool backend_is_own(const PGconn *conn, const PGresult *backend);
 
+/* Returns a row if the group has partners. Unlike the views, it works in all releases. */
+#define HAS_PARTNERS_SQL "SELECT 1 FROM pg_seclabel WHERE provider = 'replp2p_partners'"
+
 /* A connection that only reads, as pg_monitor. It is opened again when it is lost. */
 typedef struct Reader
 {

@@ -27,6 +27,7 @@ EMBED(join_progress_sql, "queries/join_progress.sql");
 EMBED(report_sql, "queries/report.sql");
 EMBED(summary_sql, "queries/summary.sql");
 EMBED(status_sql, "queries/status.sql");
+EMBED(feeds_sql, "queries/feeds.sql");
 EMBED(metrics_sql, "queries/metrics.sql");
 EMBED(conflicts_sql, "queries/conflicts.sql");
 

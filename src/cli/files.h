@@ -17,6 +17,7 @@ extern const char join_progress_sql[];
 extern const char report_sql[];
 extern const char summary_sql[];
 extern const char status_sql[];
+extern const char feeds_sql[];
 extern const char metrics_sql[];
 extern const char conflicts_sql[];
 

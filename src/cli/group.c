@@ -34,7 +34,8 @@ enum
 	REPORT_JSON,
 	REPORT_IS_SOUND,
 	REPORT_HAS_MAJORITY,
-	REPORT_NAME
+	REPORT_NAME,
+	REPORT_HAS_PARTNERS
 };
 
 typedef struct Contact
@@ -42,6 +43,7 @@ typedef struct Contact
 	char *address; /* the dsn that the group has; NULL for the option -d */
 	Reader reader;
 	PGresult *report; /* NULL: not asked in this look */
+	PGresult *feeds;  /* NULL: it has no partners */
 } Contact;
 
 struct Group
@@ -172,8 +174,14 @@ contact_ask(int i, void *group)
 {
 	Contact *contact = &((Group *) group)->contacts[i];
 
-	if (contact->report == NULL)
-		contact->report = reader_query(&contact->reader, report_sql, NO_ARGS);
+	if (contact->report != NULL)
+		return;
+	contact->report = reader_query(&contact->reader, report_sql, NO_ARGS);
+	PQclear(contact->feeds);
+	contact->feeds = NULL;
+	if (PQntuples(contact->report) > 0 &&
+		PQgetvalue(contact->report, 0, REPORT_HAS_PARTNERS)[0] == 't')
+		contact->feeds = reader_query(&contact->reader, feeds_sql, NO_ARGS);
 }
 
 /* Return how well a contact is suited as the guide; 0 if it has not answered as a node. */
@@ -242,6 +250,7 @@ contacts_update(Group *group)
 			continue;
 		}
 		PQclear(contact->report);
+		PQclear(contact->feeds);
 		PQfinish(contact->reader.conn);
 		free(contact->reader.dsn);
 		free(contact->address);
@@ -311,6 +320,8 @@ summary_make(Group *group, const char *previous)
 	{
 		const Contact *contact = &group->contacts[i];
 
+		if (PQntuples(contact->feeds) > 0)
+			appendStringInfo(&reports, ",{\"feeds\": %s}", PQgetvalue(contact->feeds, 0, 0));
 		if (contact_rank(contact) > 0)
 			appendStringInfo(&reports, ",%s", PQgetvalue(contact->report, 0, REPORT_JSON));
 		else if (contact->address != NULL && !result_is_ok(contact->report))

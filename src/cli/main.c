@@ -46,6 +46,8 @@ static const Command commands[] = {
 	 "[NAME]"},
 	{"config", command_config, "nJ", "", "show the settings of all nodes, or change one on all",
 	 "[NAME | set NAME VALUE | reset NAME]"},
+	{"feed", command_feed, "NVPynJ", "", "show the feeds, or add another group as a partner",
+	 "[PARTNER]"},
 	{"maintenance", command_maintenance, "nJ", "", "take this node out of service, or back",
 	 "on|off"},
 	{"rotate-password", command_rotate_password, "XnJ", "",
@@ -68,9 +70,9 @@ typedef struct Option
 } Option;
 
 static const Option all_options[] = {
-	{'N', "name", "NAME", "name of the node", &options.name},
-	{'V', "via", "DSN", "connection to a member, which invites this node", &options.via},
-	{'P', "peer-dsn", "DSN", "how other nodes connect, where that differs from -d",
+	{'N', "name", "NAME", "name of the node; for feed, of this group", &options.name},
+	{'V', "via", "DSN", "connection to a member, or for feed, to the partner", &options.via},
+	{'P', "peer-dsn", "DSN", "how other nodes connect, if not as this program does",
 	 &options.peer_dsn},
 	{'H', "hubs", "NAMES", "be a spoke, which connects only to these members", &options.hubs},
 	{'R', "role", "ROLE", "peer (default), read_only or relay", &options.role},

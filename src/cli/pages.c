@@ -134,11 +134,31 @@ page_leader(void)
 	return page;
 }
 
+/* Run the queries for the metrics. A server that does not answer is asked only once. */
+static PGresult *
+metrics_query(void)
+{
+	PGresult *feeds = shared_query(&for_metrics, HAS_PARTNERS_SQL, NO_ARGS);
+	PGresult *metrics;
+
+	if (!result_is_ok(feeds))
+		return feeds;
+	if (PQntuples(feeds) > 0)
+	{
+		PQclear(feeds);
+		feeds = shared_query(&for_metrics, feeds_sql, NO_ARGS);
+	}
+	metrics = shared_query(&for_metrics, metrics_sql,
+						   ARGS(PQntuples(feeds) > 0 ? PQgetvalue(feeds, 0, 0) : "[]"));
+	PQclear(feeds);
+	return metrics;
+}
+
 /* pg_up has the meaning that prometheus-postgres-exporter gives it. */
 Page
 page_metrics(void)
 {
-	PGresult *result = shared_query(&for_metrics, metrics_sql, NO_ARGS);
+	PGresult *result = metrics_query();
 	char *body =
 		psprintf("# HELP pg_up Whether the server answers\n# TYPE pg_up gauge\npg_up %d\n%s",
 				 result_is_ok(result) || result_state(result)[0] != '\0',

@@ -57,6 +57,25 @@ password_try(Session *server, const char *dsn)
 			   : LOGIN_UNKNOWN;
 }
 
+void
+partner_passwords_copy(Session *node, Session *source)
+{
+	const PGresult *dsns;
+
+	if (!extension_exists(source) || sql_value(source, HAS_PARTNERS_SQL, NO_ARGS) == NULL)
+		return;
+	dsns = sql_rows(source, "SELECT dsn FROM replp2p.partners WHERE dsn IS NOT NULL", NO_ARGS);
+	for (int i = 0; i < PQntuples(dsns); i++)
+	{
+		const char *role = dsn_value(PQgetvalue(dsns, i, 0), "user");
+		const char *password = password_read(source, role);
+		const char *stored = password_read(node, role);
+
+		if (password != NULL && (stored == NULL || strcmp(stored, password) != 0))
+			password_file_write(node, role, password);
+	}
+}
+
 /* A standby gets the password of the role from its primary. */
 void
 password_renew(Session *node, Session *source, const char *dsn)
@@ -65,6 +84,7 @@ password_renew(Session *node, Session *source, const char *dsn)
 	const char *password = password_read(source, role);
 	const char *stored = password_read(node, role);
 
+	partner_passwords_copy(node, source);
 	if (password == NULL)
 		return;
 	if (stored == NULL || strcmp(stored, password) != 0)

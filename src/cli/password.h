@@ -28,5 +28,7 @@ Login password_try(Session *server, const char *dsn);
 void password_renew(Session *node, Session *source, const char *dsn);
 /* Likewise for a copy of a member. Exits if another group may need the password that it has. */
 void password_adopt(Session *copy, Session *via, const char *dsn);
+/* Give a node the passwords with which the group of `source` connects to its partners. */
+void partner_passwords_copy(Session *node, Session *source);
 
 #endif /* CLI_PASSWORD_H */

@@ -148,6 +148,21 @@ peer_role_command(Session *node, const char *command, const char *role, const ch
 			   NO_ARGS);
 }
 
+void
+connect_grant(Session *node, const char *role)
+{
+	if (sql_value(node,
+				  "SELECT 1 WHERE has_database_privilege('public', current_database(), 'CONNECT')",
+				  NO_ARGS) == NULL)
+		sql_change(
+			node,
+			sql_value(
+				node,
+				"SELECT format('GRANT CONNECT ON DATABASE %I TO %I', current_database(), $1::text)",
+				ARGS(role)),
+			NO_ARGS);
+}
+
 /* The file comes first, so that a second run finds the password of the role there. */
 void
 peer_role_prepare(Session *node, Session *via, const char *dsn)
@@ -172,16 +187,7 @@ peer_role_prepare(Session *node, Session *via, const char *dsn)
 			"SELECT 1 WHERE pg_has_role(to_regrole($1), 'pg_use_reserved_connections', 'USAGE')",
 			ARGS(quoted)) == NULL)
 		sql_change(node, psprintf("GRANT pg_use_reserved_connections TO %s", quoted), NO_ARGS);
-	if (sql_value(node,
-				  "SELECT 1 WHERE has_database_privilege('public', current_database(), 'CONNECT')",
-				  NO_ARGS) == NULL)
-		sql_change(
-			node,
-			sql_value(
-				node,
-				"SELECT format('GRANT CONNECT ON DATABASE %I TO %I', current_database(), $1::text)",
-				ARGS(role)),
-			NO_ARGS);
+	connect_grant(node, role);
 	sql_change(node, "COMMIT", NO_ARGS);
 }
 
@@ -200,6 +206,21 @@ refused_address(const char *error)
 			return psprintf("%s/128", word);
 	}
 	return NULL;
+}
+
+const char *
+refusal_line(Session *any, const char *fault, const char *dsn)
+{
+	const char *address = refused_address(fault);
+
+	if (address == NULL)
+		return NULL;
+	return sql_value(any,
+					 "SELECT format(E'%s  %I  %I  %s  scram-sha-256\\n',"
+					 " CASE WHEN $1 ~ '^(require|verify)' THEN 'hostssl' ELSE 'host' END,"
+					 " $2::text, $3::text, $4::text)",
+					 ARGS(dsn_value(dsn, "sslmode"), dsn_value(dsn, "dbname"),
+						  dsn_value(dsn, "user"), address));
 }
 
 /* One end of a connection between nodes. */
@@ -233,7 +254,6 @@ static void
 link_try(const End *from, const End *to, bool is_needed)
 {
 	const PGresult *fault = sql_rows(from->session, PEER_DSN_FAULT_SQL, ARGS(to->dsn));
-	const char *address;
 	const char *text;
 
 	if (PQntuples(fault) == 0)
@@ -242,17 +262,11 @@ link_try(const End *from, const End *to, bool is_needed)
 	if (strstr(PQgetvalue(fault, 0, 0), "leads to a standby") != NULL &&
 		session_is_open(to->session) && session_is_standby(to->session))
 		return;
-	address = refused_address(PQgetvalue(fault, 0, 0));
-	if (address != NULL && line_foresee(to, "peers"))
+	text = refusal_line(from->session, PQgetvalue(fault, 0, 0), to->dsn);
+	if (text != NULL && line_foresee(to, "peers"))
 		return;
-	if (address != NULL)
+	if (text != NULL)
 	{
-		text = sql_value(from->session,
-						 "SELECT format(E'%s  %I  %I  %s  scram-sha-256\\n',"
-						 " CASE WHEN $1 ~ '^(require|verify)' THEN 'hostssl' ELSE 'host' END,"
-						 " $2::text, $3::text, $4::text)",
-						 ARGS(dsn_value(to->dsn, "sslmode"), dsn_value(to->dsn, "dbname"),
-							  dsn_value(to->dsn, "user"), address));
 		if (strstr(to->lines->data, text) == NULL)
 			appendStringInfoString(to->lines, text);
 		return;

@@ -10,6 +10,8 @@
 #define PEER_ROLE "replp2p_peer"
 /* Tells uninstall that the program has created a role. */
 #define PEER_ROLE_COMMENT "created by replp2p for its peers"
+/* The names that the command feed gives to the roles of partners, as an SQL constant. */
+#define PARTNER_ROLE_PATTERN "'^replp2p_.+_at_.'"
 /* Lets a server connect by the dsn $1. Returns detail and hint if that fails. */
 #define PEER_DSN_FAULT_SQL \
 	"SELECT detail, hint FROM replp2p.preflight($1)" \
@@ -23,6 +25,10 @@ char *peer_dsn_override(const char *dsn);
 const char *peer_password_make(Session *node);
 /* In a transaction, run "COMMAND role LOGIN PASSWORD ..." unlogged. password may be NULL. */
 void peer_role_command(Session *node, const char *command, const char *role, const char *password);
+/* Let a role connect to the database, unless all roles may. */
+void connect_grant(Session *node, const char *role);
+/* If a fault of a dsn is a refusal by pg_hba.conf, return the line that it lacks; or else NULL. */
+const char *refusal_line(Session *any, const char *fault, const char *dsn);
 /* Create the role of a dsn, if it is missing. via is a member; NULL for the first node. */
 void peer_role_prepare(Session *node, Session *via, const char *dsn);
 /* Print what the user must edit before a restart, so that no second round is needed. */

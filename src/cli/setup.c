@@ -110,6 +110,8 @@ server_prepare(Session *node, Session *via)
 		sql_value(node, "SELECT to_regrole(quote_ident($1))", ARGS(dsn_value(dsn, "user"))) != NULL)
 		password_adopt(node, via, dsn);
 	peer_role_prepare(node, via, dsn);
+	if (via != NULL)
+		partner_passwords_copy(node, via);
 	if (options.dry_run)
 		return dsn;
 	links_require(node, via, dsn);

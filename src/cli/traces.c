@@ -60,6 +60,9 @@ traces_check(Session *database)
 	list_warn(database, "these conflict handlers will be dropped", dependents_sql);
 	list_warn(database, "these tables are set aside, and lack changes of other nodes",
 			  "SELECT relation FROM replp2p.aside_tables WHERE NOT placed");
+	if (sql_value(database, HAS_PARTNERS_SQL, NO_ARGS) != NULL)
+		list_warn(database, "the feeds of these partners will end, and received rows stay",
+				  "SELECT partner FROM replp2p.partners");
 	list_warn(database, "save the rows that you need of these views, which will be dropped",
 			  "SELECT 'replp2p.conflicts' FROM replp2p.conflict_history"
 			  " UNION SELECT 'replp2p.siblings' FROM replp2p.sibling_rows"
@@ -172,7 +175,7 @@ extension_drop(Session *database)
 	sql_change(database, "COMMIT", NO_ARGS);
 }
 
-/* Drop the roles for peers that nothing else on the server uses. */
+/* Drop the roles for peers and partners that nothing else on the server uses. */
 static void
 roles_drop(Session *database)
 {
@@ -181,7 +184,8 @@ roles_drop(Session *database)
 		"SELECT oid::regrole, quote_ident(current_database()), EXISTS (SELECT FROM pg_shdepend"
 		"  WHERE (classid, objid, refobjid) = ('pg_database'::regclass, " OWN_DATABASE ", r.oid))"
 		" FROM pg_roles r WHERE NOT rolsuper AND (rolname = '" PEER_ROLE "'"
-		"  OR shobj_description(oid, 'pg_authid') = '" PEER_ROLE_COMMENT "')",
+		"  OR shobj_description(oid, 'pg_authid') = '" PEER_ROLE_COMMENT "'"
+		"  OR rolname ~ " PARTNER_ROLE_PATTERN ")",
 		NO_ARGS);
 
 	for (int i = 0; i < PQntuples(roles); i++)

@@ -228,6 +228,20 @@ eviction_is_due(const Upgrade *upgrade, Session *via)
 	return true;
 }
 
+/* A group that begins again is another sender, whose transactions no partner can check. */
+static void
+partners_warn(Session *node)
+{
+	const char *partners =
+		sql_value(node, HAS_PARTNERS_SQL, NO_ARGS) == NULL
+			? NULL
+			: sql_list(node, "SELECT partner FROM replp2p.feeds WHERE direction = 'send'", NO_ARGS);
+
+	if (partners != NULL)
+		pg_log_warning("the feeds to these partners stop until they call replp2p.refresh_feed(): %s",
+					   text_clean(partners));
+}
+
 /* Make a prepared or unprepared database a member again. Does not wait for the join. */
 static void
 group_enter(const Upgrade *upgrade)
@@ -262,6 +276,7 @@ group_enter(const Upgrade *upgrade)
 		/* no other member has tables, so the group begins again with those of this node */
 		sql_change(node, psprintf("SELECT replp2p.restore_group(%s)", sql_literal(node, dsn)),
 				   NO_ARGS);
+		partners_warn(node);
 		return;
 	}
 	password_renew(node, via, dsn);

@@ -143,6 +143,17 @@ typedef enum P2pFindingCode
 	P2P_FOUND_LINK_BREAKS = 170,      /* a: member; 1: breaks */
 	P2P_FOUND_CAPTURE_STUCK = 175,
 	P2P_FOUND_UNGUARDED_WRITES = 176,
+
+	/* feeds; a: the first partner; 1: partners */
+	P2P_FOUND_FEED_STOPPED = 180,
+	P2P_FOUND_FEED_STOPPED_THERE = 181,
+	P2P_FOUND_FEED_NO_WORKER = 182,
+	P2P_FOUND_FEED_FAILS = 183,
+	P2P_FOUND_FEED_LATE = 184,
+	P2P_FOUND_FEED_NOT_SENT = 185,  /* b: table */
+	P2P_FOUND_FEED_COLUMNS = 186,   /* b: table and column */
+	P2P_FOUND_FEED_ROWS_WAIT = 187, /* b: table; 2: keys of that partner */
+	P2P_FOUND_NO_FEED_NODE = 190,   /* a: its name */
 } P2pFindingCode;
 
 #define P2P_FINDING_NAMES 2

@@ -37,6 +37,11 @@ shows('throughput', qr/berlin [1-9]/, 'it shows writes');
 shows('conflicts', qr/public.item[1-9]/, 'conflicts');
 shows('rows', qr/public.item .*kept1\d+lost by [a-z]+1\d/, 'single ones with both rows');
 shows('placements', qr/public.archiveberlin, lisbon$/, 'and placements');
+is(count('section[hidden] #feeds'), 1, 'without a partner, it has no card for feeds');
+$g->ddl(q{CREATE ROLE shop; SELECT replp2p.add_partner('shop', role => 'shop'), replp2p.send_table('shop', 'item')});
+shows('feeds', qr/shopsendpublic.item/, 'with one, it lists them');
+is(count('section[hidden]'), 0, 'visibly');
+$g->ddl(q{SELECT replp2p.drop_partner('shop')});
 
 $g->set('berlin', 'replp2p.unreachable_peers', 'boston');
 shows('routes', qr/between berlin and boston is cut.*boston gets the changes of berlin through lisbon/, 'a cut link, and the detour');

@@ -41,7 +41,8 @@ foreach (split /\n/, slurp_file('contrib/monitoring/queries.yaml') =~ s/- \w+:\n
 	$subject = $1 if /^(\w+):/;
 	push @names, "${subject}_$1" if /- (\w+):/;
 }
-is_deeply([ sort $metrics =~ /^# TYPE (replp2p\w+)/mg ], [ sort @names ], 'the metrics are those of the exporter');
+is_deeply([ sort $metrics =~ /^# TYPE (replp2p\w+)/mg ], [ sort grep { !/^replp2p_feed_/ } @names ],
+	'the metrics are those of the exporter; t/cli/feed.pl has the rest');
 like($metrics, qr/^pg_up\ 1\n.*^replp2p_lag_transactions\{origin="b"\}\ 1$/msx, 'with labels and values');
 is(join(' ', grep { /_total counter$/ xor /_total | counter$/ } $metrics =~ /^# TYPE (.*)/mg), '', 'counters end in _total, and no others');
 my %is_metric = map { $_ => 1 } @names;

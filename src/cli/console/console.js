@@ -290,6 +290,12 @@ function placementsShow(placements) {
 		'All tables are on all nodes.'));
 }
 
+function feedsShow(feeds) {
+	part('feeds').parentNode.hidden = feeds.length === 0;
+	show('feeds', table(['Partner', 'Direction', 'Table', 'State', 'Lag', 'Node', 'Error'],
+		feeds.map(f => [html('b', {}, f.partner), f.direction, f.relation, f.state, duration(f.lag_seconds), f.node_name, f.error_message]), ''));
+}
+
 //
 // Updates
 //
@@ -328,6 +334,7 @@ async function update() {
 		conflictsShow(group.nodes);
 		progressShow(group.nodes);
 		placementsShow(group.placements);
+		feedsShow(group.feeds);
 		show('updated', `as of ${clock(group.time)}`);
 		part('failure').hidden = true;
 	} catch (error) {

@@ -1,5 +1,6 @@
 -- The metrics of one node, in the text format of Prometheus. Columns with texts are labels.
 -- A member can have the name of a former one, and no two series may have the same labels, hence GROUP BY.
+-- $1 is the result of feeds.sql.
 WITH samples (subject, sample) AS (
 	SELECT 'health', to_jsonb(r) FROM (
 		SELECT node_name, check_name, status, count(*) AS findings,
@@ -39,6 +40,10 @@ WITH samples (subject, sample) AS (
 	SELECT 'flow', to_jsonb(r) FROM (
 		SELECT node_name, delayed_transactions, extract(epoch FROM total_delay) AS delay_seconds FROM replp2p.stat_flow) r
 	UNION ALL
+	SELECT 'feed', to_jsonb(r) FROM (
+		SELECT partner, direction, state, count(*) AS tables, max(lag_seconds) AS lag_seconds
+		FROM jsonb_to_recordset($1) f (partner text, direction text, state text, lag_seconds numeric) GROUP BY 1, 2, 3) r
+	UNION ALL
 	SELECT 'server', to_jsonb(r) FROM (
 		SELECT requests_served, bytes_sent, refused_strangers, refused_messages, refused_batches FROM replp2p.stat_server) r
 ), metrics (subject, field, type, help) AS (VALUES
@@ -68,6 +73,8 @@ WITH samples (subject, sample) AS (
 	('link', 'errors', 'counter', 'Errors of the link'),
 	('flow', 'delayed_transactions', 'counter', 'Transactions that flow control has delayed for the peer'),
 	('flow', 'delay_seconds', 'counter', 'Sum of their waits'),
+	('feed', 'tables', 'gauge', 'Number of tables whose feed is in this state'),
+	('feed', 'lag_seconds', 'gauge', 'Time since their last round on this node'),
 	('server', 'requests_served', 'counter', 'Requests of peers that this node has answered'),
 	('server', 'bytes_sent', 'counter', 'Size of the replies'),
 	('server', 'refused_strangers', 'counter', 'Requests of strangers'),

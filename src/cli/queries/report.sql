@@ -35,5 +35,6 @@ SELECT dsn, CASE WHEN self THEN jsonb_build_object(
 		'repair', (SELECT to_jsonb(r) - 'error' FROM replp2p.stat_repair r WHERE state = 'running'))) END,
 	state = 'active',
 	2 * count(*) FILTER (WHERE state = 'unreachable') OVER () < count(*) OVER (),
-	given_name
+	given_name,
+	EXISTS (SELECT FROM pg_seclabel WHERE provider = 'replp2p_partners')
 FROM members ORDER BY self DESC

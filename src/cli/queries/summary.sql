@@ -1,5 +1,5 @@
 -- The whole group as JSON, and one point for the charts of the console.
---   $1  an array of the results of report.sql; the first one says who the members are
+--   $1  an array of the results of report.sql; the first one says who the members are. Also those of feeds.sql
 --   $2  for each address that has not answered: its dsn, and the error
 --   $3  the previous summary, or NULL
 --   $4  for each member that was not asked: its dsn, and its hubs if it is a spoke
@@ -27,9 +27,14 @@ WITH reports AS (
 			THEN round(((seen ->> counter)::numeric - (old ->> counter)::numeric)
 				/ ((seen ->> 'time')::numeric - (old ->> 'time')::numeric), 1) END)
 		FROM unnest('{written,applied}'::text[]) counter) r (rates)
+), feeds AS (
+	-- the node that has run the latest round knows best, or else one that has tried
+	SELECT DISTINCT ON (1, 2, 3) feed -> 'partner', feed -> 'direction', feed -> 'relation', feed
+	FROM jsonb_path_query($1, '$[*].feeds[*]') feed
+	ORDER BY 1, 2, 3, (feed ->> 'lag_seconds')::numeric, feed ->> 'error_message', feed ->> 'state' = 'elsewhere'
 )
 SELECT jsonb_build_object('time', now(), 'nodes', jsonb_agg(node ORDER BY name),
-		'findings', $1 -> 0 -> 'findings', 'placements', $1 -> 0 -> 'placements'),
+		'findings', $1 -> 0 -> 'findings', 'placements', $1 -> 0 -> 'placements', 'feeds', ARRAY(SELECT feed FROM feeds)),
 	jsonb_build_object('time', now(), 'nodes', jsonb_agg(jsonb_build_object('node_name', name,
 		'lag_seconds', node -> 'lag_seconds', 'written_per_second', node -> 'written_per_second')))
 FROM nodes

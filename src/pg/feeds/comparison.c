@@ -36,6 +36,8 @@ rp_own_digest(const RpFeedTable *table)
 	const ListCell *cell;
 
 	rp_feed_table_digest(table, 0, own.of_group);
+	/* a dump brings the state to another group, with or without all rows */
+	rp_digest_add(own.of_group, &rp_this_node()->group, sizeof(P2pId));
 	foreach(cell, table->leaves)
 	{
 		const RpLeaf *leaf = lfirst(cell);

@@ -386,3 +386,24 @@ rp_waiting_clear(int64 partner_id, const RpReceivedTable *table)
 {
 	table_forget("waiting", partner_id, table);
 }
+
+RpOldWaiting
+rp_waiting_before(int64 partner_id, TimestampTz time)
+{
+	static RpStatement query = {"SELECT count(*), min(table_name::text), min(since)"
+								" FROM " RP_FEEDS_SCHEMA ".waiting"
+								" WHERE partner_id = $1 AND since < $2 HAVING count(*) > 0",
+								SPI_OK_SELECT, true};
+	RpArg args[] = {rp_arg_int8(partner_id), rp_arg_time(time)};
+	MemoryContext memory = CurrentMemoryContext;
+	RpOldWaiting old = {0};
+	RpCatalog catalog;
+
+	rp_feed_state_open(&catalog);
+	if (rp_statement_run(&query, args, lengthof(args)) > 0)
+		old = (RpOldWaiting) {DatumGetInt64(rp_column(0, 1)),
+							  MemoryContextStrdup(memory, TextDatumGetCString(rp_column(0, 2))),
+							  DatumGetTimestampTz(rp_column(0, 3))};
+	rp_catalog_close(&catalog);
+	return old;
+}

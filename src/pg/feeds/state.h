@@ -98,4 +98,14 @@ bool rp_waiting_add(int64 partner_id, const RpFeedTable *table, P2pBlock key, Rp
 bool rp_waiting_remove(int64 partner_id, const RpFeedTable *table, const List *keys);
 void rp_waiting_clear(int64 partner_id, const RpReceivedTable *table);
 
+typedef struct RpOldWaiting
+{
+	int64 count;
+	const char *table_name; /* of some of the keys */
+	TimestampTz since;      /* of the oldest */
+} RpOldWaiting;
+
+/* Count the keys that have begun to wait before a time. */
+RpOldWaiting rp_waiting_before(int64 partner_id, TimestampTz time);
+
 #endif /* RP_FEEDS_STATE_H */

@@ -52,6 +52,19 @@ rp_partner_status(RpNode *node, int64 partner_id)
 	return copy;
 }
 
+TimestampTz
+rp_feed_condition_note(RpNode *node, int64 partner_id, RpFeedCondition condition, bool holds)
+{
+	TimestampTz *stored;
+	TimestampTz since;
+
+	LWLockAcquire(&node->feeds->lock, LW_EXCLUSIVE);
+	stored = &rp_partner_status_enter(node, partner_id)->since[condition];
+	since = *stored = !holds ? 0 : *stored != 0 ? *stored : GetCurrentTimestamp();
+	LWLockRelease(&node->feeds->lock);
+	return since;
+}
+
 RpFeedEnd
 rp_feed_end(const RpPartner *partner, RpDirection direction)
 {
@@ -64,7 +77,8 @@ rp_feed_end(const RpPartner *partner, RpDirection direction)
 void
 rp_feed_status_done(RpNode *node, const RpFeedEnd *end)
 {
-	RpFeedStatus done = {GetCurrentTimestamp()};
+	TimestampTz now = GetCurrentTimestamp();
+	RpFeedStatus done = {.done_at = now, .tried_at = now};
 
 	LWLockAcquire(&node->feeds->lock, LW_EXCLUSIVE);
 	rp_partner_status_enter(node, end->partner_id)->of[end->direction] = done;
@@ -84,6 +98,7 @@ problem_store(RpNode *node, const RpFeedEnd *end, P2pFeedReason reason, const ch
 	is_new = reason > status->reason || (reason == P2P_FEED_FAILED && status->error[0] == '\0');
 	if (status->reason == P2P_FEED_FINE)
 		status->failing_since = GetCurrentTimestamp();
+	status->tried_at = GetCurrentTimestamp();
 	status->reason = reason;
 	status->quotes_rows = quotes_rows;
 	rp_text_store(status->error, sizeof(status->error), text);

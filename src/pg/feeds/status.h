@@ -20,22 +20,33 @@
 typedef struct RpFeedStatus
 {
 	TimestampTz done_at;       /* when the last complete round ended; 0 = none on this node */
+	TimestampTz tried_at;      /* when the last round ended, in whatever way */
 	P2pFeedReason reason;      /* of the last round */
 	TimestampTz failing_since; /* 0 if that was FINE */
 	bool quotes_rows;
 	char error[RP_ERROR_TEXT_SIZE];
 } RpFeedStatus;
 
+/* What is a problem only if it lasts. The first two are the directions. */
+typedef enum RpFeedCondition
+{
+	RP_SENDS_HERE = RP_SEND,
+	RP_RECEIVES_HERE = RP_RECEIVE,
+	RP_TABLE_IS_NOT_SENT,
+	RP_FEED_CONDITIONS
+} RpFeedCondition;
+
 typedef struct RpPartnerStatus
 {
 	int64 id; /* of the RpPartner; 0 = free */
 	TimestampTz used_at;
 	RpFeedStatus of[RP_DIRECTIONS];
+	TimestampTz since[RP_FEED_CONDITIONS]; /* 0 = it did not hold at the last look */
 	Oid unasked[RP_MAX_UNASKED]; /* the first sent tables that the partner does not receive */
 	dsm_handle delivery;         /* that waits for the worker (inbox.c) */
 } RpPartnerStatus;
 
-/* Writers: the feed worker, and the backends of partners. */
+/* Writers: the feed worker, the backends of partners, and the readers of the view feeds. */
 typedef struct RpFeeds
 {
 	LWLock lock;
@@ -47,6 +58,10 @@ typedef struct RpFeeds
 RpPartnerStatus *rp_partner_status_enter(RpNode *node, int64 partner_id);
 /* Return a copy of the entry of a partner, or zeros. */
 RpPartnerStatus rp_partner_status(RpNode *node, int64 partner_id);
+
+/* Note whether a condition holds now, and return since when it has; or 0. */
+TimestampTz rp_feed_condition_note(RpNode *node, int64 partner_id, RpFeedCondition condition,
+								   bool holds);
 
 /* Who a note is about. */
 typedef struct RpFeedEnd

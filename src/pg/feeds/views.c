@@ -4,7 +4,8 @@
  *
  * The definitions and the stored state are the same on all members. How the last round has ended is
  * known only where it ran: on the feed node, or for a partner that connects and receives, on the
- * member that it has asked.
+ * member that it has asked. Such a partner can turn to another member without notice. So in a group
+ * of several nodes, only the partner knows whether that feed is late.
  */
 #include "postgres.h"
 
@@ -16,6 +17,7 @@
 #include "feeds/comparison.h"
 #include "feeds/feed_node.h"
 #include "feeds/status.h"
+#include "feeds/views.h"
 #include "node/progress/leadership.h"
 #include "support/row_builder.h"
 #include "support/settings.h"
@@ -29,6 +31,18 @@ PG_FUNCTION_INFO_V1(rp_get_partners);
 PG_FUNCTION_INFO_V1(rp_get_feeds);
 PG_FUNCTION_INFO_V1(rp_get_waiting_rows);
 
+static const char *const state_names[] = {
+	[RP_FEED_IS_STOPPED] = "stopped",
+	[RP_FEED_IS_FAILING] = "failing",
+	[RP_FEED_IS_LATE] = "late",
+	[RP_FEED_IS_NOT_SENT] = "not sent",
+	[RP_FEED_IS_COMPARING] = "comparing",
+	[RP_FEED_IS_ELSEWHERE] = "elsewhere",
+	[RP_FEED_IS_NOT_RECEIVED] = "not received",
+	[RP_FEED_IS_STARTING] = "starting",
+	[RP_FEED_IS_CURRENT] = "current",
+};
+
 /* What the rows of one partner and direction have in common. */
 typedef struct FeedView
 {
@@ -36,12 +50,18 @@ typedef struct FeedView
 	RpPartnerStatus all;
 	RpFeedStatus status;
 	bool runs_here;
+	TimestampTz idle_since;       /* if it runs here: no round has been complete since then */
 	const RpReceiverState *state; /* NULL for a sender, and if this node hides its tables */
 } FeedView;
 
-/* Return the node of this database if its tables can be read, or NULL. */
-static RpNode *
-readable_node(void)
+int64
+rp_feed_patience_us(void)
+{
+	return Max(LATE_US, 10 * INT64CONST(1000) * rp_feed_interval_ms);
+}
+
+RpNode *
+rp_feed_readable_node(void)
 {
 	RpNode *node = rp_shared != NULL ? rp_node_current() : NULL;
 
@@ -74,11 +94,24 @@ rp_get_partners(PG_FUNCTION_ARGS)
 	return (Datum) 0;
 }
 
+static bool
+is_only_member(RpNode *node)
+{
+	bool is_only = true;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
+		is_only &= node->members[slot].status != RP_MEMBER_ADMITTED;
+	LWLockRelease(&node->lock);
+	return is_only;
+}
+
 static FeedView
 view_make(RpNode *node, const RpFeedDefinitions *definitions, const RpPartner *partner,
 		  RpDirection direction)
 {
 	FeedView view = {partner};
+	bool is_asked = direction == RP_SEND && partner->dsn == NULL;
 	const char *chosen;
 	const char *obstacle;
 
@@ -87,14 +120,17 @@ view_make(RpNode *node, const RpFeedDefinitions *definitions, const RpPartner *p
 	view.all = rp_partner_status(node, partner->id);
 	view.status = view.all.of[direction];
 	view.state = direction == RP_RECEIVE ? rp_feed_state_read(partner->id) : NULL;
-	if (direction == RP_SEND && partner->dsn == NULL)
-	{
-		view.runs_here = view.status.done_at != 0 || view.status.reason != P2P_FEED_FINE;
-		return view;
-	}
 	chosen = rp_feed_node_name(node, definitions);
-	view.runs_here = chosen != NULL && strcmp(chosen, rp_member_name(node, RP_SELF)) == 0;
-	if (view.runs_here && (obstacle = rp_feed_node_obstacle(node, definitions)) != NULL)
+	if (is_asked)
+		view.runs_here = is_only_member(node) ||
+						 view.status.tried_at > GetCurrentTimestamp() - rp_feed_patience_us();
+	else
+		view.runs_here = chosen != NULL && strcmp(chosen, rp_member_name(node, RP_SELF)) == 0;
+	view.idle_since = rp_feed_condition_note(node, partner->id, (RpFeedCondition) direction,
+											 view.runs_here && partner->feeds[direction] != NIL);
+	view.idle_since = Max(view.idle_since, view.status.done_at);
+	if (view.runs_here && !is_asked &&
+		(obstacle = rp_feed_node_obstacle(node, definitions)) != NULL)
 	{
 		view.status.reason = P2P_FEED_ELSEWHERE;
 		view.status.quotes_rows = false;
@@ -114,30 +150,28 @@ is_unasked(const FeedView *view, Oid table)
 	return false;
 }
 
-static const char *
-state_name(const FeedView *view, const RpFeed *feed, const RpReceivedTable *table)
+static RpFeedState
+state_find(const FeedView *view, const RpFeed *feed, const RpReceivedTable *table)
 {
 	const RpFeedStatus *status = &view->status;
 
 	if ((view->state != NULL && view->state->stopped != P2P_FEED_FINE) ||
 		(view->runs_here && rp_feed_stop_text(status->reason) != NULL))
-		return "stopped";
+		return RP_FEED_IS_STOPPED;
 	if (view->runs_here && status->reason != P2P_FEED_FINE)
-		return "failing";
-	if (view->runs_here && status->done_at != 0 &&
-		GetCurrentTimestamp() - status->done_at >
-			Max(LATE_US, 10 * INT64CONST(1000) * rp_feed_interval_ms))
-		return "late";
+		return RP_FEED_IS_FAILING;
+	if (view->runs_here && GetCurrentTimestamp() - view->idle_since > rp_feed_patience_us())
+		return RP_FEED_IS_LATE;
 	if (table != NULL && table->phase == RP_PHASE_NOT_SENT)
-		return "not sent";
+		return RP_FEED_IS_NOT_SENT;
 	if (table != NULL && rp_is_compared(table))
-		return "comparing";
+		return RP_FEED_IS_COMPARING;
 	if (!view->runs_here)
-		return "elsewhere";
+		return RP_FEED_IS_ELSEWHERE;
 	if (feed->direction == RP_SEND && is_unasked(view, feed->table))
-		return "not received";
-	return status->done_at == 0 || (feed->direction == RP_RECEIVE && table == NULL) ? "starting"
-																					: "current";
+		return RP_FEED_IS_NOT_RECEIVED;
+	return status->done_at == 0 || (feed->direction == RP_RECEIVE && table == NULL) ? RP_FEED_IS_STARTING
+																					: RP_FEED_IS_CURRENT;
 }
 
 /* Return the columns that only the sender has. This takes no lock on the table. */
@@ -157,65 +191,117 @@ columns_missing(Oid relid, const RpReceivedTable *table)
 	return names;
 }
 
+/* Return NULL if the table has been dropped. */
+static RpFeedRow *
+row_make(const FeedView *view, const RpFeed *feed)
+{
+	const char *name = get_rel_name(feed->table);
+	const RpReceivedTable *table = NULL;
+	RpFeedStatus status = view->runs_here ? view->status : (RpFeedStatus) {0};
+	RpFeedRow *row;
+
+	if (name == NULL)
+		return NULL;
+	if (view->state != NULL)
+		table = rp_received_table_find(
+			view->state->tables, rp_wire_text(get_namespace_name(get_rel_namespace(feed->table))),
+			rp_wire_text(name));
+	if (view->state != NULL && view->state->stopped != P2P_FEED_FINE)
+		rp_text_store(status.error, sizeof(status.error), rp_feed_stop_text(view->state->stopped));
+	else
+		rp_error_hide_rows(status.error, status.quotes_rows);
+	row = palloc_object(RpFeedRow);
+	*row = (RpFeedRow) {.partner = view->partner,
+						.feed = feed,
+						.table_name = name,
+						.state = state_find(view, feed, table),
+						.done_at = status.done_at,
+						.missing_columns = table != NULL ? columns_missing(feed->table, table) : NIL,
+						.error = pstrdup(status.error),
+						.failing_since = status.failing_since};
+	if (row->state == RP_FEED_IS_FAILING || row->state == RP_FEED_IS_LATE)
+		row->since = view->idle_since;
+	return row;
+}
+
+static List *
+partner_rows(RpNode *node, const RpFeedDefinitions *definitions, const RpPartner *partner)
+{
+	bool any_is_not_sent = false;
+	TimestampTz since = 0;
+	List *rows = NIL;
+	const ListCell *cell;
+
+	for (int direction = 0; direction < RP_DIRECTIONS; direction++)
+	{
+		FeedView view = view_make(node, definitions, partner, direction);
+
+		foreach(cell, partner->feeds[direction])
+		{
+			RpFeedRow *row = row_make(&view, lfirst(cell));
+
+			if (row == NULL)
+				continue;
+			rows = lappend(rows, row);
+			any_is_not_sent |= row->state == RP_FEED_IS_NOT_SENT;
+		}
+	}
+	if (node != NULL)
+		since = rp_feed_condition_note(node, partner->id, RP_TABLE_IS_NOT_SENT, any_is_not_sent);
+	foreach(cell, rows)
+	{
+		if (((RpFeedRow *) lfirst(cell))->state == RP_FEED_IS_NOT_SENT)
+			((RpFeedRow *) lfirst(cell))->since = since;
+	}
+	return rows;
+}
+
+List *
+rp_feed_rows(void)
+{
+	const RpFeedDefinitions *definitions = rp_feed_definitions();
+	RpNode *node = rp_feed_readable_node();
+	List *rows = NIL;
+	const ListCell *cell;
+
+	foreach(cell, definitions->partners)
+		rows = list_concat(rows, partner_rows(node, definitions, lfirst(cell)));
+	return rows;
+}
+
 static void
 texts_add(RpRow *row, const List *texts)
 {
 	rp_row_datum(row, texts != NIL ? rp_texts_array(texts) : (Datum) 0, texts == NIL);
 }
 
-static void
-feed_add(RpRow *row, const FeedView *view, const RpFeed *feed)
-{
-	const char *name = get_rel_name(feed->table);
-	const RpReceivedTable *table = NULL;
-	RpFeedStatus status = view->runs_here ? view->status : (RpFeedStatus) {0};
-
-	if (name == NULL)
-		return;
-	if (view->state != NULL)
-		table = rp_received_table_find(view->state->tables,
-									rp_wire_text(get_namespace_name(get_rel_namespace(feed->table))),
-									rp_wire_text(name));
-	if (view->state != NULL && view->state->stopped != P2P_FEED_FINE)
-		rp_text_store(status.error, sizeof(status.error), rp_feed_stop_text(view->state->stopped));
-	else
-		rp_error_hide_rows(status.error, status.quotes_rows);
-	rp_row_name(row, feed->partner);
-	rp_row_text(row, rp_direction_names[feed->direction]);
-	rp_row_oid(row, feed->table);
-	rp_row_datum(row, PointerGetDatum(feed->filter), feed->filter == NULL);
-	texts_add(row, feed->columns);
-	rp_row_text(row, state_name(view, feed, table));
-	if (status.done_at != 0)
-		rp_row_interval(row, Max(GetCurrentTimestamp() - status.done_at, 0));
-	else
-		rp_row_null(row);
-	texts_add(row, table != NULL ? columns_missing(feed->table, table) : NIL);
-	rp_row_text(row, status.error);
-	rp_row_time(row, status.failing_since);
-	rp_row_end(row);
-}
-
 /* SQL: get_feeds(). */
 Datum
 rp_get_feeds(PG_FUNCTION_ARGS)
 {
-	const RpFeedDefinitions *definitions = rp_feed_definitions();
-	RpNode *node = readable_node();
-	const ListCell *partner;
-	const ListCell *feed;
-	RpRow row;
+	const ListCell *cell;
+	RpRow out;
 
-	rp_row_begin(&row, fcinfo);
-	foreach(partner, definitions->partners)
+	rp_row_begin(&out, fcinfo);
+	foreach(cell, rp_feed_rows())
 	{
-		for (int direction = 0; direction < RP_DIRECTIONS; direction++)
-		{
-			FeedView view = view_make(node, definitions, lfirst(partner), direction);
+		const RpFeedRow *row = lfirst(cell);
+		const RpFeed *feed = row->feed;
 
-			foreach(feed, view.partner->feeds[direction])
-				feed_add(&row, &view, lfirst(feed));
-		}
+		rp_row_name(&out, feed->partner);
+		rp_row_text(&out, rp_direction_names[feed->direction]);
+		rp_row_oid(&out, feed->table);
+		rp_row_datum(&out, PointerGetDatum(feed->filter), feed->filter == NULL);
+		texts_add(&out, feed->columns);
+		rp_row_text(&out, state_names[row->state]);
+		if (row->done_at != 0)
+			rp_row_interval(&out, Max(GetCurrentTimestamp() - row->done_at, 0));
+		else
+			rp_row_null(&out);
+		texts_add(&out, row->missing_columns);
+		rp_row_text(&out, row->error);
+		rp_row_time(&out, row->failing_since);
+		rp_row_end(&out);
 	}
 	return (Datum) 0;
 }
@@ -260,7 +346,7 @@ rp_get_waiting_rows(PG_FUNCTION_ARGS)
 	RpRow row;
 
 	rp_row_begin(&row, fcinfo);
-	foreach(partner, readable_node() != NULL ? rp_feed_definitions()->partners : NIL)
+	foreach(partner, rp_feed_readable_node() != NULL ? rp_feed_definitions()->partners : NIL)
 		foreach(feed, ((RpPartner *) lfirst(partner))->feeds[RP_RECEIVE])
 			waiting_add(&row, lfirst(feed), ((RpPartner *) lfirst(partner))->id);
 	return (Datum) 0;

@@ -48,6 +48,7 @@ const RpCheck rp_checks[] = {
 	{"tables", rp_check_tables, "all tables are replicated"},
 	{"placements", rp_check_placements,
 	 "all replicas of tables that are not on all nodes exist, and can be reached"},
+	{"feeds", rp_check_feeds, "no feed has stopped, fails or is late", true},
 	{"subscriptions", rp_check_subscriptions,
 	 "no subscription is known to bring rows that the group has already"},
 	{"triggers", rp_check_triggers, "no trigger has failed for a row of another node"},

@@ -127,6 +127,11 @@ void rp_check_synchronous(RpHealthRun *run);
 /* Check that the holders of placed tables can be reached. */
 void rp_check_placements(RpHealthRun *run);
 
+/* check_feeds.c: tables that flow to or from other groups */
+
+/* Report the feeds that have stopped, fail or are late, and the rows and columns that they lack. */
+void rp_check_feeds(RpHealthRun *run);
+
 /* check_members.c: the other members */
 
 /* Report the members that are unreachable, or do not follow the protocol. */

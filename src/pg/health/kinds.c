@@ -40,6 +40,7 @@
 #define MISSING_HINT \
 	"Start its server, or repair the connection. The other members continue, and keep the " \
 	"changes that it lacks. " GONE_HINT
+#define OF_PARTNERS " (partners with this problem: {1})"
 #define LATE_HINT "See state and last_error in replp2p.stat_lag."
 
 static const RpKind kinds[] = {
@@ -555,6 +556,50 @@ static const RpKind kinds[] = {
 		 "changes that replp2p.skip_failed() has skipped on this node: {1}",
 		 "This node may differ from the others. The changes are in replp2p.conflicts. "
 		 "When the rows are right, replp2p.stat_reset() sets the count to zero."},
+
+	[P2P_FOUND_FEED_STOPPED] =
+		{"feeds", CRITICAL, "the feed from partner {a} has stopped" OF_PARTNERS "{more}",
+		 "This group may have the only copy of some received rows. First save them, and give them "
+		 "back to the partner if they matter. Then call replp2p.refresh_feed({'a'}), which deletes "
+		 "the received rows that the partner lacks.",
+		 true},
+	[P2P_FOUND_FEED_STOPPED_THERE] =
+		{"feeds", CRITICAL, "the feed to partner {a} has stopped" OF_PARTNERS "{more}",
+		 "The partner may have the only copy of some rows of this group. Get them back from there "
+		 "if they matter. Then see replp2p.health() in that group, which can continue the feed."},
+	[P2P_FOUND_FEED_NO_WORKER] =
+		{"feeds", WARN, "the feed worker is not running, so partner {a} is not served" OF_PARTNERS,
+		 "Check max_worker_processes, and see the server log."},
+	[P2P_FOUND_FEED_FAILS] = {"feeds", WARN, "a feed with partner {a} fails" OF_PARTNERS "{more}",
+							  "Remove the cause: see error_message in replp2p.feeds on that node, "
+							  "and in the partner's group. The feed continues automatically."},
+	[P2P_FOUND_FEED_LATE] =
+		{"feeds", WARN, "a feed with partner {a} has had no round since {since}" OF_PARTNERS,
+		 "Start the partner, or repair the connection. See replp2p.health() in its group. The feed "
+		 "continues automatically."},
+	[P2P_FOUND_FEED_NOT_SENT] =
+		{"feeds", WARN, "table {b} is received, but partner {a} does not send it" OF_PARTNERS,
+		 "Call replp2p.send_table() in the partner's group, where the table needs the same schema "
+		 "and name. Or call replp2p.stop_table() here, which keeps the rows.",
+		 true},
+	[P2P_FOUND_FEED_COLUMNS] =
+		{"feeds", WARN,
+		 "partner {a} sends columns that this group lacks, such as {plain b}" OF_PARTNERS,
+		 "See missing_columns in replp2p.feeds. Add them here, or leave them out by the argument "
+		 "columns of replp2p.send_table() in the partner's group.",
+		 true},
+	[P2P_FOUND_FEED_ROWS_WAIT] =
+		{"feeds", WARN,
+		 "rows of partner {a} that have been waiting for long: {2}, such as in table "
+		 "{b}" OF_PARTNERS,
+		 "replp2p.waiting_rows has their keys and the reasons. They follow automatically when the "
+		 "cause is removed.",
+		 true},
+	[P2P_FOUND_NO_FEED_NODE] =
+		{"feeds", WARN, "the feed node {a} is unreachable, or is no member",
+		 "Start it, or let it join again. Or choose another one with replp2p.set_feed_node(), "
+		 "which begins when the former one has handed over, or is no member.",
+		 true},
 
 	[P2P_FOUND_NOT_CHECKED] = {"report", UNKNOWN, "check {plain a} failed{more}",
 							   "Call replp2p.health() again. If this stays, see the server log."},
