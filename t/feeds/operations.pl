@@ -1,5 +1,5 @@
 # What an operator does with groups that have feeds: health(), repair, placement, rejoin, an upgrade, and dumps.
-# Headquarters has the nodes a and b, and the shop s connects to them.
+# Headquarters has the nodes a and b, and the shop s connects to them. The group of n replaces the shop at the end.
 use strict;
 use warnings;
 
@@ -14,6 +14,7 @@ my $SCHEMA = 'CREATE TABLE price (id int PRIMARY KEY); CREATE TABLE sale (id int
   . ' CREATE TABLE unsent (id int PRIMARY KEY) PARTITION BY HASH (id); CREATE TABLE unsent_0 PARTITION OF unsent FOR VALUES WITH (MODULUS 1, REMAINDER 0)';
 my $hq = feed_group([qw(a b)], $SCHEMA);
 my $shop = feed_group(['s'], $SCHEMA);
+my $new = feed_group(['n']);
 
 sub dsn { return 'host=127.0.0.1 dbname=postgres port=' . $_[0]->node($_[1])->port }
 sub messages { my ($g, $name, $sql) = @_; return ($g->node($name)->psql('postgres', $sql))[2] }
@@ -41,6 +42,9 @@ $shop->ddl(q{ALTER TABLE odd ADD code int UNIQUE; INSERT INTO sale VALUES (1); S
 flow($hq, 'shop', $shop, 'hq', 'odd');
 $hq->ddl(q{CREATE ROLE away; SELECT replp2p.add_partner('away', role => 'away'), replp2p.receive_table('away', 'unsent');}
 	  . q{SELECT replp2p.add_partner('wrong', dsn => 'host=127.0.0.1 port=1 dbname=x user=x'), replp2p.send_table('wrong', 'price')});
+my $launcher = $new->pid('n', 'launcher');
+kill 'STOP', $launcher;
+$new->ddl(q{CREATE ROLE away; CREATE TABLE t (id int PRIMARY KEY); SELECT replp2p.add_partner('away', role => 'away'), replp2p.receive_table('away', 't')});
 ok(feed_state($hq, 'a', 'failing', q{partner = 'wrong'}), 'a partner cannot be reached');
 is($hq->sql('a', q{SELECT count(*) FROM replp2p.health() WHERE check_name = 'feeds' AND status <> 'OK' AND now() - since < '29 s'}), 0,
 	'which is no finding at first');
@@ -58,6 +62,9 @@ finds($hq, 'a', 'WARNING: a feed with partner "wrong" fails .*port 1 failed', 'l
 finds($hq, 'b', '^a: WARNING: a feed with partner "away" has had no round since', 'and one that has never begun, on each member');
 finds($shop, 's', 'table "unsent" is received, but partner "hq" does not send it', 'a table that is not sent');
 finds($shop, 's', 'waiting for long: 1, such as in table "odd"', 'a row that waits');
+finds($new, 'n', 'the feed worker is not running', 'and a worker that is missing');
+kill 'CONT', $launcher;
+$new->ddl(q{SELECT replp2p.drop_partner('away')});
 
 $hq->ddl(q{SELECT replp2p.drop_partner('away'), replp2p.drop_partner('wrong'), replp2p.refresh_feed('shop')});
 $shop->ddl(q{SELECT replp2p.stop_table('hq', 'unsent'), replp2p.stop_table('hq', 'odd')});
@@ -78,10 +85,10 @@ $hq->sql('a', 'INSERT INTO price VALUES (3)');
 arrives($hq, 'sale', '(1) (2) (3) (4)', 'and receives');
 arrives($shop, 'price', '(1) (2) (3)', 'and the group sends');
 
-# A group of one node begins again after pg_upgrade.
+# A group of one node begins again after an upgrade, with or without pg_upgrade.
 program_like([ 'upgrade', 'prepare', '-d', dsn($shop, 's') ], 0, qr/is prepared/, 'the shop prepares an upgrade');
-is(pg_upgrade($shop, 's', "shared_preload_libraries = replp2p\nwal_level = logical\nmax_worker_processes = 24\nreplp2p.feed_interval = 50ms\n") || '', '',
-	'pg_upgrade takes the definitions along');
+is(pg_upgrade($shop, 's', "shared_preload_libraries = replp2p\nwal_level = logical\nmax_worker_processes = 24\nreplp2p.feed_interval = 50ms\n"), '',
+	'pg_upgrade takes the definitions along') if $ENV{PG_UPGRADE};
 program_like([ 'upgrade', 'finish', '-d', dsn($shop, 's') ], 0, qr/stop until they call replp2p.refresh_feed\(\): hq/, 'the program names the feeds that stop');
 $shop->sql('s', 'INSERT INTO sale VALUES (5)');
 finds($hq, 'b', q{CRITICAL: the feed from partner "shop" has stopped.*only copy.*refresh_feed\('shop'\)}, 'the receiver reports that');
@@ -96,7 +103,6 @@ system_or_bail('pg_dump', '-Fc', '--exclude-table-data=price', '-f', $dump, $sho
 $shop->sql('s', 'INSERT INTO sale VALUES (6)');
 arrives($hq, 'sale', '(1) (2) (3) (4) (5) (6)', 'headquarters has a sale that the dump lacks');
 $shop->node('s')->stop;
-my $new = feed_group(['n']);
 system_or_bail('pg_restore', '--exit-on-error', '-d', $new->node('n')->connstr('postgres'), $dump);
 finds($new, 'n', 'the feed node "s" is unreachable, or is no member', 'a restored dump has the definitions, and needs a feed node');
 $new->ddl(q{SELECT replp2p.set_feed_node('n')});
