@@ -27,7 +27,8 @@ const FuzzTarget fuzz_targets[] = {{"vector", fuzz_vector},     {"logrec", fuzz_
 								   {"error", fuzz_error},       {"text", fuzz_text},
 								   {"message", fuzz_message},   {"answer", fuzz_answer},
 								   {"image", fuzz_image},       {"label", fuzz_label},
-								   {"events", fuzz_events},     {NULL, NULL}};
+								   {"events", fuzz_events},     {"feed", fuzz_feed},
+								   {NULL, NULL}};
 
 void
 fuzz_begin(void)

@@ -85,6 +85,9 @@ typedef enum FuzzAnswer
 
 void fuzz_answer(const uint8_t *bytes, size_t length);
 
+/* decode_feed.c: what the partner of a feed sends. */
+void fuzz_feed(const uint8_t *bytes, size_t length);
+
 /* Keys of the node that reads, and of one that it knows; made from fixed seeds. */
 extern uint8_t fuzz_public_key[];
 extern uint8_t fuzz_secret_key[];

@@ -18,6 +18,7 @@
 #include "p2p_copy.h"
 #include "p2p_delta.h"
 #include "p2p_event.h"
+#include "p2p_feed.h"
 #include "p2p_fetch.h"
 #include "p2p_image.h"
 #include "p2p_label.h"
@@ -544,6 +545,60 @@ seed_texts(void)
 	put("text", 1, text, strlen(text));
 }
 
+/* Return what w has got since *from, and move that to its end. */
+static P2pBlock
+block_take(const P2pWriter *w, size_t *from)
+{
+	P2pBlock block = {w->data + *from, w->length - *from};
+
+	*from = w->length;
+	return block;
+}
+
+static void
+seed_feeds(void)
+{
+	static const P2pFeedPosition position = {
+		{{0x47}}, 1, 2, {{{{{1}}, 1}, {120, 9000}, {100, 8000}}, {{{{2}}, 1}, {45, 0}, {0, 0}}}};
+	static uint8_t lists[1024];
+	const P2pBlock name = {(const uint8_t *) "t", 1};
+	const P2pBlock key = {(const uint8_t *) "\0027", 2};
+	const P2pBlock row = {(const uint8_t *) "\0027\0\1", 4};
+	P2pFeedAsk ask = {name, name, {1}, .step = P2P_STEP_CHECK};
+	P2pFeedPart part = {name, name, P2P_PART_ROWS, {1}, .step = P2P_STEP_LIST, .cursor = key};
+	P2pFeedMessage message = {.budget = P2P_FEED_MIN_BUDGET, .reason = P2P_FEED_LOST, .text = name};
+	size_t from = 0;
+	P2pWriter l;
+
+	p2p_writer_init(&l, lists, sizeof(lists));
+	p2p_put_feed_position(&l, &position);
+	put_writer("feed", 0, &l, 0);
+	message.position = block_take(&l, &from);
+	p2p_put_feed_key(&l, &key);
+	ask.waiting = part.listed = block_take(&l, &from);
+	p2p_put_feed_key(&l, &key);
+	p2p_put_u64(&l, 77);
+	ask.piece = block_take(&l, &from);
+	p2p_put_feed_column(&l, &(P2pFeedColumn) {name, true, false});
+	part.columns = block_take(&l, &from);
+	p2p_put_feed_entry(&l, &(P2pFeedEntry) {true, false, key, row});
+	p2p_put_feed_entry(&l, &(P2pFeedEntry) {.is_unsettled = true, .key = key});
+	part.entries = block_take(&l, &from);
+	for (message.kind = P2P_FEED_REQUEST; message.kind <= P2P_FEED_REFUSAL; message.kind++)
+	{
+		P2pWriter w = start();
+
+		if (message.kind == P2P_FEED_REQUEST)
+			p2p_put_feed_ask(&l, &ask);
+		else
+			p2p_put_feed_part(&l, &part);
+		FUZZ_REQUIRE(!l.overflow);
+		message.tables = block_take(&l, &from);
+		p2p_put_feed_message(&w, &message);
+		put_writer("feed", message.kind, &w, 0);
+	}
+}
+
 int
 main(int argc, char **argv)
 {
@@ -566,5 +621,6 @@ main(int argc, char **argv)
 	seed_labels();
 	seed_events();
 	seed_texts();
+	seed_feeds();
 	return 0;
 }
