@@ -12,6 +12,7 @@
 #   make turn-plants           do the random histories notice if one of its rules is broken?
 #   make parallel              parallel apply with four workers; SEEDS= and PLANT= as above
 #   make parallel-plants       does that find each of its planted bugs?
+#   make feed                  the rounds of a feed, and the handover of its node, with their planted bugs
 #   make gossip                failure detection and gossip; NODES=, LOSS=, SEED= and HOURS= change the groups
 #   make gossip-bytes          the bytes of gossip, as a table for contrib/bench/SCALE.md
 #   make gossip-plants         does that notice if a rule of the algorithm is left out?
@@ -130,6 +131,13 @@ $(BUILD)/parallel: $(wildcard parallel/*.[ch] $(CORE)/*.h) random.c \
 		$(patsubst %,$(CORE)/p2p_%.c,resolve stamp vector buf types) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=3 $(filter %.c,$^) -o $@
 
+$(BUILD)/feed_rounds: feed/rounds.c random.c model/model.c $(wildcard $(CORE)/*.h) \
+		$(patsubst %,$(CORE)/p2p_%.c,feed buf types) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -I. -Imodel $(filter %.c,$^) -o $@
+
+$(BUILD)/feed_handover: feed/handover.c random.c model/model.c | $(FOLDERS)
+	@$(CC) $(CFLAGS) -I. -Imodel $^ -o $@
+
 $(FOLDERS):
 	@mkdir -p $@
 
@@ -208,6 +216,9 @@ parallel: $(BUILD)/parallel
 parallel-plants: $(BUILD)/parallel
 	@$(BUILD)/parallel plants
 
+feed: $(BUILD)/feed_rounds $(BUILD)/feed_handover
+	@for model in $^; do $$model && $$model plants || exit 1; done
+
 gossip: $(BUILD)/swim
 	@$(BUILD)/swim $(if $(NODES),nodes=$(NODES)) $(if $(LOSS),loss=$(LOSS)) $(if $(SEED),seed=$(SEED)) \
 		$(if $(HOURS),hours=$(HOURS))
@@ -224,4 +235,4 @@ clean:
 -include $(wildcard $(BUILD)/*/*.d)
 
 .SECONDARY:
-.PHONY: all parallel parallel-plants terms terms-plants turn turn-search turn-plants sim plants exhaustive exhaustive-plants gossip gossip-bytes gossip-plants clean
+.PHONY: all feed parallel parallel-plants terms terms-plants turn turn-search turn-plants sim plants exhaustive exhaustive-plants gossip gossip-bytes gossip-plants clean
