@@ -324,10 +324,11 @@ p2p_feed_judge(const P2pFeedOrigin *entry, const P2pFeedFacts *facts, uint64_t *
 	*after_seq = has_read && !has_lost ? entry->read.seq : entry->needed.seq;
 	if (facts->seen < entry->needed.seq)
 		return facts->is_final ? P2P_FEED_LOST : P2P_FEED_ELSEWHERE;
-	if (*after_seq == 0 || (has_read && !has_lost))
-		return P2P_FEED_FINE;
+	/* also if `read` seems to fit: a member that has just joined gives it no stamp */
 	if (stamps_differ(entry->needed.stamp, facts->needed))
 		return P2P_FEED_LOST;
+	if (*after_seq == 0)
+		return P2P_FEED_FINE;
 	/* something is lost, and the log no longer tells how much */
 	return has_lost && (entry->needed.stamp == 0 || facts->needed == 0) ? P2P_FEED_LOST
 																		: P2P_FEED_FINE;

@@ -201,7 +201,7 @@ typedef struct P2pFeedFacts
 /*
  * Decide whether a member can continue from one entry of a position. Returns FINE, ELSEWHERE if the
  * member is behind, or LOST. With FINE, the member must read the origin's log after *after_seq.
- * facts->needed counts only if `read` does not fit.
+ * facts->needed may be left 0 if `read` has the same known stamp here.
  */
 P2pFeedReason p2p_feed_judge(const P2pFeedOrigin *entry, const P2pFeedFacts *facts,
 							 uint64_t *after_seq);

@@ -278,6 +278,7 @@ static const Verdict verdicts[] = {
 	{"level", {9, 90}, {9, 90}, {9, true, 90, 0}, P2P_FEED_FINE, 9},
 	{"trimmed", {9, 90}, {5, 50}, {12, true, 0, 0}, P2P_FEED_FINE, 9},
 	{"position without stamps", {9, 0}, {9, 0}, {12, true, 90, 90}, P2P_FEED_FINE, 9},
+	{"only needed has a stamp", {9, 0}, {9, 90}, {12, true, 91, 91}, P2P_FEED_LOST, 0},
 	{"behind read", {9, 90}, {5, 50}, {5, false, 0, 50}, P2P_FEED_FINE, 5},
 	{"behind read, just joined", {9, 90}, {5, 50}, {7, false, 0, 0}, P2P_FEED_FINE, 5},
 	{"behind read, other needed", {9, 90}, {5, 50}, {7, false, 0, 51}, P2P_FEED_LOST, 0},
