@@ -213,8 +213,8 @@ test_feed_limits_hold(void **state)
 					   .reason = P2P_FEED_FAILED - over);
 		ASSERT_VERDICT(!over, message, P2pFeedMessage, .kind = P2P_FEED_REFUSAL,
 					   .reason = P2P_FEED_REASONS - 1 + over);
-		ASSERT_VERDICT(!over, message, P2pFeedMessage, .kind = P2P_FEED_REFUSAL, .reason = P2P_FEED_LOST,
-					   .text = {zeros, P2P_FEED_MAX_TEXT + over});
+		ASSERT_VERDICT(!over, message, P2pFeedMessage, .kind = P2P_FEED_REFUSAL,
+					   .reason = P2P_FEED_LOST, .text = {zeros, P2P_FEED_MAX_TEXT + over});
 		ASSERT_VERDICT(!over, ask, P2pFeedAsk, .schema = name);
 		ASSERT_VERDICT(!over, ask, P2pFeedAsk, .table = name);
 		ASSERT_VERDICT(!over, ask, P2pFeedAsk, .step = P2P_STEPS - 1 + over);
@@ -232,7 +232,10 @@ test_feed_limits_hold(void **state)
 static void
 test_feed_position_is_ordered_and_bounded(void **state)
 {
-	static P2pFeedPosition position = {{"lineagelineageli"}, 3, 1, {{{{"originoriginorig"}, 2}, {5, 6}, {4, 7}}}};
+	static P2pFeedPosition position = {{"lineagelineageli"},
+									   3,
+									   1,
+									   {{{{"originoriginorig"}, 2}, {5, 6}, {4, 7}}}};
 
 	(void) state;
 	p2p_put_feed_position(start(), &position);
@@ -299,8 +302,9 @@ test_feed_judge_needs_only_what_concerns_the_receiver(void **state)
 	for (const Verdict *v = verdicts; v < verdicts + LENGTH(verdicts); v++)
 	{
 		uint64_t after_seq;
-		P2pFeedReason reason = p2p_feed_judge(
-			&(P2pFeedOrigin) {.read = v->read, .needed = v->needed}, &v->facts, &after_seq);
+		P2pFeedReason reason =
+			p2p_feed_judge(&(P2pFeedOrigin) {.read = v->read, .needed = v->needed}, &v->facts,
+						   &after_seq);
 
 		if (reason != v->reason || (reason == P2P_FEED_FINE && after_seq != v->after_seq))
 			fail_msg("%s: reason %d, after %d", v->name, reason, (int) after_seq);

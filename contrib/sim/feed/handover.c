@@ -88,8 +88,9 @@ has_handed_over(int n, int former, Plant lenient)
 {
 	Set handovers = w.has[n] & w.handovers & w.of_node[former];
 
-	return handovers != 0 && (model_plant == (int) lenient ||
-							  last_of(handovers)->handover >= last_of(w.has[n] & w.labels)->handover);
+	return handovers != 0 &&
+		   (model_plant == (int) lenient ||
+			last_of(handovers)->handover >= last_of(w.has[n] & w.labels)->handover);
 }
 
 /* Return the predecessors whose rounds a node may lack. */
@@ -118,7 +119,8 @@ choose(int n, int chosen)
 	Set former = model_plant == FORGETS_FORMER ? 0 : pending(n) & ~BIT(chosen);
 
 	if (label == last_of(group_has() & w.labels) && chosen != label->chosen)
-		commit(n, &w.labels, (Record) {label->handover + 1, chosen, former | BIT(label->chosen), 0});
+		commit(n, &w.labels,
+			   (Record) {label->handover + 1, chosen, former | BIT(label->chosen), 0});
 }
 
 /* One step of the worker. Returns false if it writes a round too early. */
@@ -150,7 +152,12 @@ history_is_right(Random *random)
 		uint32_t dice = w.lost & BIT(n) ? 0 : random_below(random, 100);
 		Set missing = w.has[other] & ~w.has[n];
 
-		model_event(depth, dice < 60 ? "apply" : dice < 80 ? "work" : dice < 94 ? "choose" : "evict", n, other);
+		model_event(depth,
+					dice < 60   ? "apply"
+					: dice < 80 ? "work"
+					: dice < 94 ? "choose"
+								: "evict",
+					n, other);
 		if (dice < 60)
 			w.has[n] |= w.lost & BIT(other) ? 0 : missing & -missing;
 		else if (dice < 80 && !work(n))

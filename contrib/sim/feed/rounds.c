@@ -24,7 +24,6 @@
  * Exit status: 0 if everything is right, 1 if not, with the events that led there.
  */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "p2p_feed.h"
@@ -70,10 +69,10 @@ typedef unsigned Keys; /* of one table */
 
 typedef enum Kind
 {
-	WRITE,    /* the value 0 deletes */
+	WRITE, /* the value 0 deletes */
 	TRUNCATE,
-	DEFINE,   /* the value is the filter; 0: the table is not sent */
-	MARK      /* concerns no partner */
+	DEFINE, /* the value is the filter; 0: the table is not sent */
+	MARK    /* concerns no partner */
 } Kind;
 
 typedef struct Transaction
@@ -144,10 +143,20 @@ typedef struct Member
 	Call last;            /* RpLastAnswer */
 } Member;
 
+typedef enum Phase
+{
+	NOT_SENT,
+	CURRENT,
+	CHECKING,
+	LISTING,
+	COPYING,
+	FINISHING
+} Phase;
+
 /* RpReceivedTable, and the waiting keys. */
 typedef struct Received
 {
-	enum { NOT_SENT, CURRENT, CHECKING, LISTING, COPYING, FINISHING } phase;
+	Phase phase;
 	int digest, own, started;
 	bool repeats;
 	Cursor cursor;
@@ -307,14 +316,22 @@ stamp_of(const Member *member, int o, uint64_t seq)
 	return (int) seq > member->trimmed[o] ? stamp_in(member->has, o, seq) : 0;
 }
 
-/* Return whether the member has another transaction at a point, and cannot tell that. */
+/* Return whether a transaction of a position is replaced at the member, and no stamp tells that. */
 static bool
-is_blind(const Member *member, const Position *asked, int o, P2pFeedPoint point)
+is_blind(const Member *member, const Position *asked, int o)
 {
-	int here = stamp_in(member->has, o, point.seq);
+	const P2pFeedPoint points[] = {asked->of[o].read, asked->of[o].needed};
+	bool is_untold = false;
 
-	return here != 0 && here != stamp_in(asked->snapshot, o, point.seq) &&
-		   (point.stamp == 0 || stamp_of(member, o, point.seq) == 0);
+	/* if both are replaced, the earlier one decides */
+	for (int i = 0; i < 2; i++)
+	{
+		int here = stamp_in(member->has, o, points[i].seq);
+
+		if (here != 0 && here != stamp_in(asked->snapshot, o, points[i].seq))
+			is_untold = points[i].stamp == 0 || stamp_of(member, o, points[i].seq) == 0;
+	}
+	return is_untold;
 }
 
 /* position.c: origin_judge() and position_make() */
@@ -327,16 +344,16 @@ origin_judge(int m, int o, const Position *asked, Call *call, uint64_t *after)
 	P2pFeedFacts facts = {.seen = (uint64_t) seen(member->has, o)};
 	P2pFeedReason reason;
 
-	facts.is_final = !PLANTED(never_final) &&
-					 (o == m || (!w.members[o].is_up && (int) facts.seen == seen(group_has(-1), o)));
+	facts.is_final =
+		!PLANTED(never_final) &&
+		(o == m || (!w.members[o].is_up && (int) facts.seen == seen(group_has(-1), o)));
 	facts.read = PLANTED(stamps_ignored) ? entry->read.stamp : stamp_of(member, o, entry->read.seq);
 	if (facts.read == 0 || facts.read != entry->read.stamp)
 		facts.needed = stamp_of(member, o, entry->needed.seq);
 	reason = p2p_feed_judge(entry, &facts, after);
 	call->lacks_stamp |= reason == P2P_FEED_LOST && facts.seen >= entry->needed.seq &&
 						 (entry->needed.stamp == 0 || facts.needed == 0);
-	w.is_blind |= reason == P2P_FEED_FINE && (is_blind(member, asked, o, entry->read) ||
-											  is_blind(member, asked, o, entry->needed));
+	w.is_blind |= reason == P2P_FEED_FINE && is_blind(member, asked, o);
 	*after = PLANTED(reads_after_read) ? entry->read.seq : *after;
 	*next = (P2pFeedOrigin) {.read = {facts.seen, stamp_of(member, o, facts.seen)}, entry->needed};
 	if (next->read.stamp == 0 && entry->read.seq == facts.seen)
@@ -448,7 +465,8 @@ round_run(int m, const Position *asked, Call *call)
 				log_read(member, o, after[o], t, view.filter, call);
 			table_answer(&view, m == MEMBERS - 1, ask, part, &left);
 		}
-		require((((part->entries & ~ask->waiting & ~ask->keys) | part->listed | keys_of(part->rows)) &
+		require((((part->entries & ~ask->waiting & ~ask->keys) | part->listed |
+				  keys_of(part->rows)) &
 				 ~allowed) == 0,
 				"a row or key outside the filter leaves");
 		if (part->compares || part->digest != ask->digest)
@@ -508,7 +526,8 @@ comparison_next(bool is_backwards)
 	{
 		int t = is_backwards ? TABLES - 1 - i : i;
 
-		if (w.tables[t].phase > CURRENT && (next < 0 || w.tables[t].started < w.tables[next].started))
+		if (w.tables[t].phase > CURRENT &&
+			(next < 0 || w.tables[t].started < w.tables[next].started))
 			next = t;
 	}
 	return next;
@@ -542,7 +561,8 @@ comparison_follow(Received *table, const Part *part)
 		table->keys &= PLANTED(all_are_checked) ? 0 : ~part->checked;
 	else if (part->step != P2P_STEP_NONE)
 	{
-		table->keys = part->is_last && PLANTED(no_finishing) ? 0 : part->listed & ~keys_of(table->rows);
+		table->keys =
+			part->is_last && PLANTED(no_finishing) ? 0 : part->listed & ~keys_of(table->rows);
 		table->cursor = part->cursor;
 		table->phase = part->is_last ? FINISHING : table->phase;
 	}
@@ -573,7 +593,8 @@ request(Call *call, int budget)
 {
 	int compared = comparison_next(false);
 
-	*call = (Call) {!w.is_stopped, compared >= 0, below(8) == 0, w.round, budget, .asked = w.position};
+	*call =
+		(Call) {!w.is_stopped, compared >= 0, below(8) == 0, w.round, budget, .asked = w.position};
 	for (int t = 0; t < TABLES; t++)
 	{
 		const Received *table = &w.tables[t];
@@ -588,12 +609,13 @@ request(Call *call, int budget)
 		ask->waiting = table->waiting & (below(2) ? ALL_KEYS : (Keys) below(ALL_KEYS));
 		if (t != compared)
 			continue;
-		*ask = (Ask) {ask->digest, step_of(table), ask->waiting, table->keys, .cursor = table->cursor};
+		*ask =
+			(Ask) {ask->digest, step_of(table), ask->waiting, table->keys, .cursor = table->cursor};
 		memcpy(ask->hashes, table->rows, sizeof(ask->hashes));
 	}
 }
 
-/* write_rows.c and references.c. The round runs again without the referenced rows that it removes. */
+/* write_rows.c and references.c. The round runs again, and holds the referenced rows. */
 static void
 rows_write(Received *table, const Part *part, Keys referenced, Keys held)
 {
@@ -691,7 +713,8 @@ receiver_check(const Call *call)
 			const Transaction *x = &w.log[i];
 
 			if (i + 1 == table->digest ||
-				(x->table == t && (x->kind == TRUNCATE || (x->kind == WRITE && (view.filter & KEY(x->key))))))
+				(x->table == t &&
+				 (x->kind == TRUNCATE || (x->kind == WRITE && (view.filter & KEY(x->key))))))
 				w.owed |= snapshot & BIT(i);
 		}
 		if (call->parts[t].compares || call->parts[t].digest != call->asks[t].digest)
@@ -714,8 +737,9 @@ receive(const Call *call)
 	}
 	for (int t = 0; t < TABLES; t++)
 	{
-		if (call->reason != P2P_FEED_FINE || (call->parts[t].outcome == P2P_PART_ROWS &&
-											  w.tables[t].own != w.own[t] && !PLANTED(own_change_ignored)))
+		if (call->reason != P2P_FEED_FINE ||
+			(call->parts[t].outcome == P2P_PART_ROWS && w.tables[t].own != w.own[t] &&
+			 !PLANTED(own_change_ignored)))
 			return;
 	}
 	if (!call->is_empty || call->is_due || call->is_old)
@@ -767,8 +791,7 @@ round_try(int m, Call *call, int budget)
 }
 
 /* Let the event happen in so many of 200 cases. */
-#define EVENT(cases, name) \
-	((dice -= (cases)) < 0 && (model_event(w.depth++, name, m, n), true))
+#define EVENT(cases, name) ((dice -= (cases)) < 0 && (model_event(w.depth++, name, m, n), true))
 
 static void
 event_happen(int m, int n)
@@ -825,10 +848,10 @@ has_converged(Set snapshot)
 		const Received *table = &w.tables[t];
 		View view = view_of(snapshot & ~w.voids, t);
 
-		has &= view.digest == 0
-				   ? table->phase == NOT_SENT
-				   : table->phase == CURRENT && table->digest == view.digest &&
-						 differences(&view, table) == 0 && table->waiting == (view.displaced & view.filter);
+		has &= view.digest == 0 ? table->phase == NOT_SENT
+								: table->phase == CURRENT && table->digest == view.digest &&
+									  differences(&view, table) == 0 &&
+									  table->waiting == (view.displaced & view.filter);
 	}
 	return has && (w.owed & ~snapshot) == 0;
 }
@@ -887,7 +910,6 @@ all_right(void)
 	if (PLANTED(nothing))
 		printf("rounds of a feed: %d histories, of which %d end early: %s\n", seed, blind,
 			   w.is_wrong ? "WRONG" : "right");
-	else if (getenv("V")) printf("%d ", seed);
 	return !w.is_wrong;
 }
 
