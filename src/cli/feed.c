@@ -25,7 +25,8 @@ static const char feeds_table_sql[] =
 	" node_name AS node FROM jsonb_to_recordset($1::jsonb -> 'feeds') f (partner text,"
 	" direction text, relation text, state text, lag_seconds numeric, node_name text)";
 static const char feed_errors_sql[] =
-	"SELECT DISTINCT format('%s, %s', f ->> 'partner', f ->> 'direction'), f ->> 'error_message', ''"
+	"SELECT DISTINCT format('%s, %s', f ->> 'partner', f ->> 'direction'), f ->> 'error_message', "
+	"''"
 	" FROM jsonb_path_query($1, '$.feeds[*] ? (@.error_message != null)') f"
 	" UNION ALL SELECT format('Could not ask %s: %s', n ->> 'node_name', n ->> 'error'), '', ''"
 	" FROM jsonb_path_query($1, '$.nodes[*] ? (@.error != null)') n";
@@ -142,13 +143,14 @@ password_find(const MemberSession *members, const char *role)
 	return password;
 }
 
-/* Return the command that gives the role its password. NULL: it is the user's, and keeps its own. */
+/* Return the command that gives the role its password. NULL: it is the user's, and keeps its own.
+ */
 static const char *
 role_command_choose(Session *via, const char *role)
 {
-	const char *is_ours = sql_value(
-		via, "SELECT rolname ~ " PARTNER_ROLE_PATTERN " FROM pg_roles WHERE rolname = $1",
-		ARGS(role));
+	const char *is_ours =
+		sql_value(via, "SELECT rolname ~ " PARTNER_ROLE_PATTERN " FROM pg_roles WHERE rolname = $1",
+				  ARGS(role));
 
 	return is_ours == NULL ? "CREATE ROLE" : is_ours[0] == 't' ? "ALTER ROLE" : NULL;
 }
@@ -187,8 +189,9 @@ static bool
 login_check(const MemberSession *member, const char *dsn)
 {
 	/* unlike the role for peers, that of a partner must not call exchange() */
-	const char *fault = sql_value(
-		member->session, PEER_DSN_FAULT_SQL " AND detail NOT LIKE '%replp2p.exchange%'", ARGS(dsn));
+	const char *fault =
+		sql_value(member->session, PEER_DSN_FAULT_SQL " AND detail NOT LIKE '%replp2p.exchange%'",
+				  ARGS(dsn));
 	const char *line = fault != NULL ? refusal_line(member->session, fault, dsn) : NULL;
 
 	if (line != NULL)

@@ -238,8 +238,9 @@ partners_warn(Session *node)
 			: sql_list(node, "SELECT partner FROM replp2p.feeds WHERE direction = 'send'", NO_ARGS);
 
 	if (partners != NULL)
-		pg_log_warning("the feeds to these partners stop until they call replp2p.refresh_feed(): %s",
-					   text_clean(partners));
+		pg_log_warning(
+			"the feeds to these partners stop until they call replp2p.refresh_feed(): %s",
+			text_clean(partners));
 }
 
 /* Make a prepared or unprepared database a member again. Does not wait for the join. */

@@ -159,13 +159,13 @@ static void
 feeds_warn(Oid relid)
 {
 	RpArg arg = rp_arg_oid(relid);
-	const char *partners = rp_catalog_text(
-		"SELECT concat(string_agg(DISTINCT feed ->> 'partner', ', '))"
-		" FROM pg_seclabel, jsonb_array_elements("
-		"  CASE provider WHEN 'replp2p_feeds' THEN label::jsonb END) feed"
-		" WHERE (objoid = $1 OR objoid IN (SELECT pg_partition_ancestors($1)))"
-		" AND feed ->> 'direction' = 'send'",
-		&arg, 1);
+	const char *partners =
+		rp_catalog_text("SELECT concat(string_agg(DISTINCT feed ->> 'partner', ', '))"
+						" FROM pg_seclabel, jsonb_array_elements("
+						"  CASE provider WHEN 'replp2p_feeds' THEN label::jsonb END) feed"
+						" WHERE (objoid = $1 OR objoid IN (SELECT pg_partition_ancestors($1)))"
+						" AND feed ->> 'direction' = 'send'",
+						&arg, 1);
 
 	if (partners[0] != '\0')
 		ereport(WARNING,

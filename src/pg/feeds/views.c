@@ -170,8 +170,9 @@ state_find(const FeedView *view, const RpFeed *feed, const RpReceivedTable *tabl
 		return RP_FEED_IS_ELSEWHERE;
 	if (feed->direction == RP_SEND && is_unasked(view, feed->table))
 		return RP_FEED_IS_NOT_RECEIVED;
-	return status->done_at == 0 || (feed->direction == RP_RECEIVE && table == NULL) ? RP_FEED_IS_STARTING
-																					: RP_FEED_IS_CURRENT;
+	return status->done_at == 0 || (feed->direction == RP_RECEIVE && table == NULL)
+			   ? RP_FEED_IS_STARTING
+			   : RP_FEED_IS_CURRENT;
 }
 
 /* Return the columns that only the sender has. This takes no lock on the table. */
@@ -203,22 +204,24 @@ row_make(const FeedView *view, const RpFeed *feed)
 	if (name == NULL)
 		return NULL;
 	if (view->state != NULL)
-		table = rp_received_table_find(
-			view->state->tables, rp_wire_text(get_namespace_name(get_rel_namespace(feed->table))),
-			rp_wire_text(name));
+		table =
+			rp_received_table_find(view->state->tables,
+								   rp_wire_text(get_namespace_name(get_rel_namespace(feed->table))),
+								   rp_wire_text(name));
 	if (view->state != NULL && view->state->stopped != P2P_FEED_FINE)
 		rp_text_store(status.error, sizeof(status.error), rp_feed_stop_text(view->state->stopped));
 	else
 		rp_error_hide_rows(status.error, status.quotes_rows);
 	row = palloc_object(RpFeedRow);
-	*row = (RpFeedRow) {.partner = view->partner,
-						.feed = feed,
-						.table_name = name,
-						.state = state_find(view, feed, table),
-						.done_at = status.done_at,
-						.missing_columns = table != NULL ? columns_missing(feed->table, table) : NIL,
-						.error = pstrdup(status.error),
-						.failing_since = status.failing_since};
+	*row =
+		(RpFeedRow) {.partner = view->partner,
+					 .feed = feed,
+					 .table_name = name,
+					 .state = state_find(view, feed, table),
+					 .done_at = status.done_at,
+					 .missing_columns = table != NULL ? columns_missing(feed->table, table) : NIL,
+					 .error = pstrdup(status.error),
+					 .failing_since = status.failing_since};
 	if (row->state == RP_FEED_IS_FAILING || row->state == RP_FEED_IS_LATE)
 		row->since = view->idle_since;
 	return row;
