@@ -51,7 +51,9 @@ my @cases = (
 		$hq->ddl('UPDATE price SET shop_id = 5 WHERE (shop_id, id) = (7, 2)');
 		arrives($shop, 'price', '(7,1,12,)', 'a row that moves is deleted or inserted');
 		ok(feed_state($shop, 's', 'current'), 'the view says so');
-		$hq->ddl(q{SELECT replp2p.send_table('shop', 'price', '{"shop_id": [5, 9]}')});
+		like(error_of($hq, "SELECT replp2p.send_table('shop', 'price', $_)"), qr/which the call lacks/, 'a forgotten argument exposes nothing')
+		  foreach q{'{"shop_id": 7}'}, q{columns => '{shop_id, id}'};
+		$hq->ddl(q{SELECT replp2p.send_table('shop', 'price', '{"shop_id": [5, 9]}', '{shop_id, id, cents, cost}')});
 		arrives($shop, 'price', '(5,2,20,2) (9,2,21,2)', 'with another filter, the partner gains and loses rows');
 		$hq->ddl('TRUNCATE price; INSERT INTO price VALUES (5, 3, 1, 1)');
 		arrives($shop, 'price', '(5,3,1,1)', 'a TRUNCATE arrives');
@@ -142,6 +144,8 @@ my @cases = (
 		arrives($shop, 'note', '(1,2,ok,x) (2,0,,x)', 'and filled when it is added');
 		$hq->ddl(q{ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'});
 		fails($shop, 'received table "note": invalid input value', 'a value that does not fit ends the round');
+		ok($hq->eventually($hq->sql('a', q{SELECT count(*) FROM replp2p.feeds WHERE direction = 'send' AND state <> 'elsewhere'}) ? 'a' : 'b',
+			q{SELECT bool_or(error_message ~ 'does not write the rows') FROM replp2p.feeds}), 'the sender notices that');
 		$shop->ddl(q{ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'});
 		ok(feed_state($shop, 's', 'current', q{direction = 'receive'}), 'until it fits');
 	},

@@ -354,6 +354,22 @@ feeds_are_equal(const RpFeed *a, const RpFeed *b)
 		   strcmp(rp_texts_join(a->columns), rp_texts_join(b->columns)) == 0;
 }
 
+/* A call replaces the whole feed. So a forgotten argument would expose or delete rows. */
+static void
+widening_check(const RpFeed *former, const RpFeed *feed)
+{
+	const char *lacking = former->filter != NULL && feed->filter == NULL   ? "filter"
+						  : former->columns != NIL && feed->columns == NIL ? "columns"
+																		   : NULL;
+
+	if (lacking != NULL && former->direction == feed->direction &&
+		strcmp(former->partner, feed->partner) == 0)
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("this feed was defined with the argument %s, which the call lacks", lacking),
+				errhint("Give all arguments again, as the view replp2p.feeds shows them. To do "
+						"without one, call replp2p.stop_table() first."));
+}
+
 static List *
 columns_argument(ArrayType *array)
 {
@@ -383,6 +399,7 @@ feed_define(FunctionCallInfo fcinfo, RpDirection direction)
 		/* a script that runs again causes no comparison */
 		if (feeds_are_equal(lfirst(cell), &feed))
 			return defining_end(&defining);
+		widening_check(lfirst(cell), &feed);
 	}
 	feed_check(&feed, others);
 	table_publish(feed.table, lappend(others, &feed));

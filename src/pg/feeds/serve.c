@@ -29,6 +29,8 @@
 
 /* A round gives way to a command that has locked a table, and the partner tries again. */
 #define LOCK_TIMEOUT "5s"
+/* A receiver can drop a single answer, for example if a table was altered meanwhile. */
+#define STUCK_REPEATS 2
 
 typedef struct Serving
 {
@@ -66,6 +68,22 @@ partner_of_session(void)
 			errhint("Call replp2p.add_partner() with this role in the group that it connects to."));
 }
 
+/* Return whether the partner keeps asking for the same, although the answers would take it on. */
+static bool
+partner_is_stuck(const Serving *serving, const P2pFeedMessage *request)
+{
+	static uint8 former[P2P_FEED_DIGEST_SIZE];
+	static int repeats = 0;
+	uint8 hash[P2P_FEED_DIGEST_SIZE] = {0};
+	bool advances = serving->reply.has_changes || request->is_urgent;
+
+	rp_digest_add(hash, request->position.bytes, request->position.length);
+	rp_digest_add(hash, request->tables.bytes, request->tables.length);
+	repeats = advances && memcmp(hash, former, sizeof(hash)) == 0 ? repeats + 1 : 0;
+	memcpy(former, hash, sizeof(hash));
+	return repeats >= STUCK_REPEATS;
+}
+
 static void
 request_serve(Serving *serving, const P2pFeedMessage *request)
 {
@@ -75,10 +93,17 @@ request_serve(Serving *serving, const P2pFeedMessage *request)
 		memset(last_answer, 0, sizeof(RpLastAnswer));
 	answered_id = serving->partner->id;
 	serving->reply = rp_feed_answer(serving->node, serving->partner->name, request, last_answer);
-	if (serving->reply.kind == P2P_FEED_ANSWER)
-		rp_feed_status_done(serving->node, &serving->end);
-	else
+	if (serving->reply.kind != P2P_FEED_ANSWER)
 		rp_feed_status_refused(serving->node, &serving->end, &serving->reply, false);
+	else if (partner_is_stuck(serving, request))
+	{
+		P2pFeedMessage failure = rp_wire_refusal(
+			P2P_FEED_FAILED, "the partner does not write the rows; see replp2p.feeds in that group");
+
+		rp_feed_status_refused(serving->node, &serving->end, &failure, false);
+	}
+	else
+		rp_feed_status_done(serving->node, &serving->end);
 }
 
 /* Take an ANSWER, or a REFUSAL in its place. Returns false if the reply is a refusal. */

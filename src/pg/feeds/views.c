@@ -55,7 +55,7 @@ typedef struct FeedView
 } FeedView;
 
 int64
-rp_feed_patience_us(void)
+rp_feed_late_after_us(void)
 {
 	return Max(LATE_US, 10 * INT64CONST(1000) * rp_feed_interval_ms);
 }
@@ -123,7 +123,7 @@ view_make(RpNode *node, const RpFeedDefinitions *definitions, const RpPartner *p
 	chosen = rp_feed_node_name(node, definitions);
 	if (is_asked)
 		view.runs_here = is_only_member(node) ||
-						 view.status.tried_at > GetCurrentTimestamp() - rp_feed_patience_us();
+						 view.status.tried_at > GetCurrentTimestamp() - rp_feed_late_after_us();
 	else
 		view.runs_here = chosen != NULL && strcmp(chosen, rp_member_name(node, RP_SELF)) == 0;
 	view.idle_since = rp_feed_condition_note(node, partner->id, (RpFeedCondition) direction,
@@ -160,7 +160,7 @@ state_find(const FeedView *view, const RpFeed *feed, const RpReceivedTable *tabl
 		return RP_FEED_IS_STOPPED;
 	if (view->runs_here && status->reason != P2P_FEED_FINE)
 		return RP_FEED_IS_FAILING;
-	if (view->runs_here && GetCurrentTimestamp() - view->idle_since > rp_feed_patience_us())
+	if (view->runs_here && GetCurrentTimestamp() - view->idle_since > rp_feed_late_after_us())
 		return RP_FEED_IS_LATE;
 	if (table != NULL && table->phase == RP_PHASE_NOT_SENT)
 		return RP_FEED_IS_NOT_SENT;

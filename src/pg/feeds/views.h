@@ -46,7 +46,7 @@ typedef struct RpFeedRow
  */
 List *rp_feed_rows(void);
 /* Return after how long a problem of a feed counts as lasting. */
-int64 rp_feed_patience_us(void);
+int64 rp_feed_late_after_us(void);
 /* Return the node of this database if its tables can be read, or NULL. */
 RpNode *rp_feed_readable_node(void);
 

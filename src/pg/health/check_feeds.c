@@ -103,7 +103,7 @@ void
 rp_check_feeds(RpHealthRun *run)
 {
 	const RpFeedDefinitions *definitions = rp_feed_definitions();
-	Troubles troubles = {.lasts_before = run->view->now - rp_feed_patience_us()};
+	Troubles troubles = {.lasts_before = run->view->now - rp_feed_late_after_us()};
 	bool needs_feed_node = false;
 	const ListCell *cell;
 
