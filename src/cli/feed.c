@@ -26,8 +26,9 @@ static const char feeds_table_sql[] =
 	" direction text, relation text, state text, lag_seconds numeric, node_name text)";
 static const char feed_errors_sql[] =
 	"SELECT DISTINCT format('%s, %s', f ->> 'partner', f ->> 'direction'), f ->> 'error_message',"
-	" format('The view replp2p.feeds on node %s shows a superuser the whole error.',"
-	" f ->> 'node_name')"
+	" CASE WHEN f ->> 'error_message' LIKE '%<insufficient privilege>%' THEN format("
+	"'The error quotes a row. A superuser sees it in replp2p.feeds on node %s.', f ->> 'node_name')"
+	" ELSE '' END"
 	" FROM jsonb_path_query($1, '$.feeds[*] ? (@.error_message != null)') f"
 	" UNION ALL SELECT format('Could not ask %s: %s', n ->> 'node_name', n ->> 'error'), '', ''"
 	" FROM jsonb_path_query($1, '$.nodes[*] ? (@.error != null)') n";

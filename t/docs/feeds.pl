@@ -17,7 +17,7 @@ sub section_run
 {
 	my ($heading, %groups) = @_;
 	my ($section) = $page =~ /^## $heading\n(.*?)^## /ms or die "no section $heading";
-	my %dsn = map { my ($name) = $_->names; $name => Replp2p::dsn($_->node($name)) } values %groups;
+	my %dsn = map { my ($name) = $_->names; $name => Replp2p::dsn($_->node($name), undef, 'postgres') } values %groups;
 
 	while ($section =~ /^```(sql|sh)\n(.*?)^```/msg)
 	{

@@ -144,8 +144,7 @@ my @cases = (
 		arrives($shop, 'note', '(1,2,ok,x) (2,0,,x)', 'and filled when it is added');
 		$hq->ddl(q{ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'});
 		fails($shop, 'received table "note": invalid input value', 'a value that does not fit ends the round');
-		ok($hq->eventually($hq->sql('a', q{SELECT count(*) FROM replp2p.feeds WHERE direction = 'send' AND state <> 'elsewhere'}) ? 'a' : 'b',
-			q{SELECT bool_or(error_message ~ 'does not write the rows') FROM replp2p.feeds}), 'the sender notices that');
+		ok(Replp2p::Cluster::wait_until(sub { feeds_report($hq) =~ /does not write the rows/ }), 'the sender notices that');
 		$shop->ddl(q{ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'});
 		ok(feed_state($shop, 's', 'current', q{direction = 'receive'}), 'until it fits');
 	},
