@@ -5,7 +5,7 @@ use warnings;
 use Exporter 'import';
 use PostgreSQL::Test::Utils;
 
-our @EXPORT = qw(back_up back_up_online restore kept_segments $FILL_SEGMENT);
+our @EXPORT = qw(back_up back_up_online restore restore_files kept_segments $FILL_SEGMENT);
 
 # 18 MB, which fill a segment of the change log. The table is in t/rejoin/schema.sql.
 our $FILL_SEGMENT = q{INSERT INTO archive (v)
@@ -36,7 +36,7 @@ sub back_up_online
 }
 
 # Let a node be lost, and come back as it was.
-sub restore
+sub restore_files
 {
 	my ($g, $name) = @_;
 	my $node = $g->node($name);
@@ -45,6 +45,14 @@ sub restore
 	system_or_bail('rm', '-rf', $node->data_dir);
 	system_or_bail('mv', _folder($node), $node->data_dir);
 	$node->start;
+}
+
+# The same, and wait until the node has noticed it.
+sub restore
+{
+	my ($g, $name) = @_;
+
+	restore_files($g, $name);
 	$g->eventually($name,
 		q{SELECT count(*) > 0 FROM replp2p.health() WHERE status = 'CRITICAL' AND check_name IN ('own_log', 'slot', 'capture')});
 }
