@@ -25,13 +25,12 @@ CREATE TABLE manual (id int PRIMARY KEY, body text);
 INSERT INTO manual SELECT i, repeat('x', 100000) FROM generate_series(1, 50) i;
 CREATE TABLE sale (id text PRIMARY KEY, shop int, cents int CHECK (cents > 0), code text UNIQUE, note text DEFAULT 'secret');
 INSERT INTO sale VALUES ('theirs', 8, 1, 'taken'), ('secret', 9, 1, 'secret');
-CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS $$
+CREATE FUNCTION tell() RETURNS bool LANGUAGE plpgsql AS $$
 BEGIN
 	RAISE WARNING 'secret';
 	RAISE 'secret' USING ERRCODE = 'object_not_in_prerequisite_state', DETAIL = 'secret';
 END $$;
-CREATE TRIGGER tell AFTER INSERT ON sale FOR EACH ROW WHEN (NEW.cents = 666) EXECUTE FUNCTION tell();
-ALTER TABLE sale ENABLE ALWAYS TRIGGER tell;
+ALTER TABLE sale ADD CHECK (CASE WHEN cents = 666 THEN tell() END);
 CREATE ROLE evil LOGIN;
 CREATE ROLE other LOGIN;
 CREATE ROLE stranger LOGIN;
@@ -242,7 +241,7 @@ subtest 'Bad input changes nothing' => sub {
 	my $good = row('new', 7, 1, 'new') . no_row('a');
 	my @bad = (
 		'a violated constraint' => [ qr/error 23514/, part('sale', entries => $good . row('x', 7, 0, 'x')) ],
-		'the error of a trigger' => [ qr/error 55000/, part('sale', entries => $good . row('x', 7, 666, 'x')) ],
+		'the error of a function' => [ qr/error 55000/, part('sale', entries => $good . row('x', 7, 666, 'x')) ],
 		'a key that is null' => [ qr/error 23502/, part('sale', entries => $good . row(undef, 7, 1, 'x')) ],
 		'a value of another type' => [ qr/error 22P02/, part('sale', entries => $good . row('x', 7, 'x', 'x')) ],
 		'a zero byte' => [ qr/error 22021/, part('sale', entries => $good . row("x\0y", 7, 1, 'x')) ],
@@ -293,8 +292,8 @@ subtest 'A partner cannot make the receiver use much memory or time' => sub {
 	cmp_ok(peak_mb($pid) - $before, '<', 75, 'but a request reads only those that it has room for');
 
 	describe(1, @SALE);
-	my $listing = deliver(part('sale', step => CHECK, checked => 2));
-	is($listing->{of}[0]{step}, LIST, 'the receiver asks for a list of keys');
+	is(deliver(part('sale', step => CHECK, checked => $g->sql('a', 'SELECT count(*) FROM sale WHERE shop = 7')))->{of}[0]{step}, LIST,
+		'the receiver asks for a list of keys');
 	like(deliver(part('sale', step => LIST, listed => block(tuple('x')) x 10001))->{text}, qr/malformed/, 'which is limited');
 };
 

@@ -17,7 +17,7 @@ use Test::More;
 # Only the rows of the regions 'eu' and 'us' are sent, and not the column card.
 my $SCHEMA = <<'SQL';
 CREATE TABLE customer (region text, id text, name text, card text, PRIMARY KEY (region, id));
-CREATE TABLE visits (region text, id int, n int, PRIMARY KEY (region, id));
+CREATE TABLE visits (region text, id int, n int NOT NULL, PRIMARY KEY (region, id));
 CREATE TABLE note (region text, id int, body text, PRIMARY KEY (region, id));
 CREATE TABLE wage (id text PRIMARY KEY);
 CREATE FUNCTION step(own text, k int) RETURNS void LANGUAGE plpgsql AS $$

@@ -123,10 +123,10 @@ subtest 'An outage is longer than replp2p.keep_logs' => sub {
 	all_current();
 };
 
-# The second time, the shop uses the seqs of the lost transactions again before it connects.
-foreach my $new_sales (0, 20)
+# After confirm_node(), as after a snapshot of its disk, the shop uses the seqs of the lost transactions again.
+foreach my $way (qw(restore_group confirm_node))
 {
-	subtest "A shop is restored from a backup, and then makes $new_sales sales" => sub {
+	subtest "A shop is restored from a backup, and calls $way()" => sub {
 		my $shop = $shop{1};
 		my $stopped = q{partner = 'shop1' AND direction = 'receive'};
 
@@ -134,18 +134,20 @@ foreach my $new_sales (0, 20)
 		sell(1, 'before the backup');
 		back_up($shop, 's1');
 		sell(1, "after the backup $_") foreach 1, 2;
-		on_hq("UPDATE price SET label = 'restored $new_sales' WHERE id = 2");
+		on_hq("UPDATE price SET label = '$way' WHERE id = 2");
 		all_equal('headquarters has sales that the backup lacks');
 		my $kept = on_hq(sum_query('sale WHERE shop_id = 1'));
 
 		logins('NOLOGIN', 1);
 		restore_files($shop, 's1');
-		$shop->up('s1');
-		first_sql($shop, "INSERT INTO sale VALUES (-$_, 'new')"), $shop->captured('s1') foreach 1 .. $new_sales;
+		$shop->eventually('s1', q{SELECT bool_or(status = 'CRITICAL') FROM replp2p.health()}) or die;
+		first_sql($shop, "SELECT replp2p.$way()");
+		$shop->ready('s1');
+		sell(1, 'new') foreach 1 .. 20;
 		logins('LOGIN', 1);
 		ok(feed_state($hq, $_, 'stopped', $stopped), "$_ shows that its feed has stopped") foreach $hq->names;
 		ok(feed_state($shop, 's1', 'stopped', q{direction = 'send'}), 'and so does the shop');
-		arrives($shop, '(SELECT label FROM price WHERE id = 2)', "(\"restored $new_sales\")", 'it gets its prices again');
+		arrives($shop, '(SELECT label FROM price WHERE id = 2)', "($way)", 'it gets its prices again');
 		sell(2, 'meanwhile');
 		ok($hq->eventually($leader, sum_query('sale WHERE shop_id = 2'), first_sql($shop{2}, sum_query('sale'))), 'other shops go on');
 		is(on_hq(sum_query('sale WHERE shop_id = 1')), $kept, 'headquarters keeps the rows');

@@ -168,6 +168,7 @@ static P2pBlock
 keys_lacking(RpFeedTable *table, P2pBlock listed)
 {
 	StringInfo lacking = makeStringInfo();
+	int n = 0;
 
 	for (P2pReader r = rp_block_reader(listed); rp_wire_continues(&r);)
 	{
@@ -175,6 +176,8 @@ keys_lacking(RpFeedTable *table, P2pBlock listed)
 		P2pBlock key;
 
 		p2p_get_feed_key(&r, &key);
+		if (++n > RP_PIECE_KEYS)
+			rp_wire_refuse();
 		if (rp_feed_row_find(table, key) == NULL)
 			RP_WIRE_PUT(lacking, p2p_put_feed_key, &key);
 		rp_scratch_end(scratch);

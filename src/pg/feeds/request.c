@@ -26,7 +26,6 @@ typedef struct Requesting
 	const RpReceiverState *state;
 	const RpReceivedTable *compared; /* that has the piece of this round */
 	List *waiting;
-	int64 waiting_bytes; /* that are left */
 	uint32 budget;
 	Snapshot snapshot;
 	bool is_due;
@@ -47,7 +46,7 @@ columns_match(void *arg)
 }
 
 static P2pBlock
-waiting_keys(Requesting *requesting, const RpFeedTable *table)
+waiting_keys(const Requesting *requesting, const RpFeedTable *table)
 {
 	StringInfo keys = makeStringInfo();
 	const ListCell *cell;
@@ -56,11 +55,9 @@ waiting_keys(Requesting *requesting, const RpFeedTable *table)
 	{
 		const RpWaitingKey *key = lfirst(cell);
 
-		if (requesting->waiting_bytes <= 0 || !rp_blocks_are_equal(key->name, table->name) ||
-			!rp_blocks_are_equal(key->schema, table->schema))
-			continue;
-		RP_WIRE_PUT(keys, p2p_put_feed_key, &key->key);
-		requesting->waiting_bytes -= (int64) key->key.length;
+		if (rp_blocks_are_equal(key->name, table->name) &&
+			rp_blocks_are_equal(key->schema, table->schema))
+			RP_WIRE_PUT(keys, p2p_put_feed_key, &key->key);
 	}
 	return rp_block_of(keys);
 }
@@ -126,7 +123,7 @@ rp_feed_request(RpNode *node, const char *name, uint32 budget, RpTicket *ticket)
 	const RpPartner *partner = rp_partner_required(definitions, name);
 	TimestampTz now = GetCurrentTimestamp();
 	P2pFeedMessage request = {P2P_FEED_REQUEST, .budget = budget};
-	Requesting requesting = {.waiting_bytes = budget / 4, .budget = budget};
+	Requesting requesting = {.budget = budget};
 	const RpReceiverState *state;
 
 	rp_feed_node_required(node, definitions);
@@ -137,7 +134,7 @@ rp_feed_request(RpNode *node, const char *name, uint32 budget, RpTicket *ticket)
 	requesting.waiting = rp_waiting_sample(
 		partner->id, ticket->count % WAITING_ROUNDS == 0
 						 ? DT_NOBEGIN
-						 : now - WAITING_ROUNDS * INT64CONST(1000) * rp_feed_interval_ms);
+						 : now - WAITING_ROUNDS * INT64CONST(1000) * rp_feed_interval_ms, budget / 4);
 	request.position = state->position;
 	request.tables = tables_ask(&requesting, partner);
 	request.is_urgent = requesting.compared != NULL;

@@ -155,6 +155,9 @@ rp_feed(PG_FUNCTION_ARGS)
 	rp_setting_override("client_min_messages", "error");
 	rp_setting_override("exit_on_error", "off"); /* an ERROR would reach the partner as FATAL */
 	rp_setting_override("lock_timeout", LOCK_TIMEOUT);
+	/* each role can read how many rows a scan has met, and could so find the keys of others */
+	(void) set_config_option("track_counts", "off", PGC_SUSET, PGC_S_SESSION, GUC_ACTION_SAVE, true,
+							 0, false);
 	(void) set_config_option("deadlock_timeout", RP_FEED_DEADLOCK_TIMEOUT, PGC_SUSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
 	error = rp_attempt_if(message_serve, &serving, rp_is_no_cancellation);

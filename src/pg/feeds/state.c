@@ -298,7 +298,7 @@ rp_feed_state_sweep(const RpFeedDefinitions *definitions)
 }
 
 List *
-rp_waiting_sample(int64 partner_id, TimestampTz since)
+rp_waiting_sample(int64 partner_id, TimestampTz since, size_t most_bytes)
 {
 	static RpStatement query = {"SELECT schema_name, table_name, key FROM " RP_FEEDS_SCHEMA
 								".waiting WHERE partner_id = $1 AND since > $2"
@@ -307,18 +307,20 @@ rp_waiting_sample(int64 partner_id, TimestampTz since)
 	RpArg args[] = {rp_arg_int8(partner_id), rp_arg_time(since)};
 	MemoryContext memory = CurrentMemoryContext;
 	List *keys = NIL;
+	size_t bytes = 0;
 	RpCatalog catalog;
 	uint64 n;
 
 	rp_feed_state_open(&catalog);
 	n = rp_statement_run(&query, args, lengthof(args));
 	MemoryContextSwitchTo(memory);
-	for (uint64 row = 0; row < n; row++)
+	for (uint64 row = 0; row < n && bytes < most_bytes; row++)
 	{
 		RpWaitingKey *key = palloc_object(RpWaitingKey);
 
 		*key = (RpWaitingKey) {column_name(row, 1), column_name(row, 2), column_block(row, 3)};
 		keys = lappend(keys, key);
+		bytes += key->key.length;
 	}
 	rp_catalog_close(&catalog);
 	return keys;

@@ -90,8 +90,11 @@ typedef struct RpWaitingKey
 	P2pBlock key;
 } RpWaitingKey;
 
-/* Return a random sample of the keys (RpWaitingKey *) that have begun to wait after `since`. */
-List *rp_waiting_sample(int64 partner_id, TimestampTz since);
+/*
+ * Return a random sample of the keys (RpWaitingKey *) that have begun to wait after `since`. It
+ * ends with the key that reaches most_bytes.
+ */
+List *rp_waiting_sample(int64 partner_id, TimestampTz since, size_t most_bytes);
 /* Let a key wait. Returns whether that has changed the table of waiting keys. */
 bool rp_waiting_add(int64 partner_id, const RpFeedTable *table, P2pBlock key, RpWaitCause cause);
 /* Let keys (P2pBlock *) wait no more. Returns whether any of them did. */
