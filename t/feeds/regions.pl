@@ -1,6 +1,6 @@
 # Two regions share tables in both directions, and no file of one has a private value or key of the other.
 #
-# Europe has the nodes a and b, and America has x and y. America connects. While clients write on both sides, each region
+# Europe has the nodes a, b and c, and America has x, y and z. America connects. Between writes on both sides, each region
 # gets a leader, crashes in a round, gains a node, and loses its leader. Each private text begins with "private-eu" or
 # "private-us".
 use strict;
@@ -9,7 +9,6 @@ use warnings;
 use IPC::Run;
 use PostgreSQL::Test::Utils;
 use Replp2p;
-use Replp2p::CrashPoints;
 use Replp2p::Feeds;
 use Replp2p::Leader;
 use Test::More;
@@ -37,7 +36,7 @@ END $$;
 SQL
 my %SENT = (customer => 'region, id, name', visits => '*', note => '*');
 
-my %g = (eu => feed_group([qw(a b)], $SCHEMA, conf => $LEADER_CONF), us => feed_group([qw(x y)], $SCHEMA, conf => $LEADER_CONF));
+my %g = (eu => feed_group([qw(a b c)], $SCHEMA, conf => $LEADER_CONF), us => feed_group([qw(x y z)], $SCHEMA, conf => $LEADER_CONF));
 my %other = (eu => 'us', us => 'eu');
 my %writer = (eu => 'a', us => 'x');
 my @regions = sort keys %g;
@@ -104,7 +103,7 @@ foreach my $region (@regions)
 	  . " UPDATE note SET body = 'private-$region-%1\$s' WHERE region = 'home'";
 
 	$g{$region}->ddl_at_once(map { $_ => sprintf($sql, $_) } $g{$region}->names);
-	arrives($g{ $other{$region} }, "(SELECT n FROM visits WHERE region = '$region')", '(205)', "concurrent additions in $region arrive as their sum");
+	arrives($g{ $other{$region} }, "(SELECT n FROM visits WHERE region = '$region')", '(305)', "concurrent additions in $region arrive as their sum");
 	my $note = "(SELECT body FROM note WHERE region = '$region')";
 	arrives($g{ $other{$region} }, $note, on_writer($region, rows_query($note)), 'and concurrent versions as the one that has won');
 }
@@ -133,7 +132,7 @@ foreach my $region (@regions)
 
 foreach my $region (@regions)
 {
-	my ($g, $name) = ($g{$region}, { eu => 'c', us => 'z' }->{$region});
+	my ($g, $name) = ($g{$region}, { eu => 'd', us => 'w' }->{$region});
 
 	$g->add_cluster($name, conf => "replp2p.feed_interval = 50ms\n$LEADER_CONF");
 	write_in($other{$region});
@@ -143,8 +142,8 @@ foreach my $region (@regions)
 	$writer{$region} = leader_await($g, $name);
 	all_follow($g);
 }
-dsn_set(Replp2p::dsn($g{eu}->node('c'), undef, 'us'));
-$g{eu}->sql($_, q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'us'}) foreach qw(a b);
+dsn_set(Replp2p::dsn($g{eu}->node('d'), undef, 'us'));
+$g{eu}->sql($_, q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'us'}) foreach qw(a b c);
 exchange('nodes that have joined send and receive');
 
 dsn_set(partner_dsn($g{eu}, 'us'));
