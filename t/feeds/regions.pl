@@ -114,8 +114,6 @@ foreach my $region (@regions)
 	all_follow($g{$region});
 }
 exchange('with leaders');
-feed_state($g{$_}, $writer{$_}, 'current', q{direction = 'receive'}) or die foreach @regions;
-my $compared = comparisons();
 
 foreach my $region (@regions)
 {
@@ -146,6 +144,9 @@ dsn_set(Replp2p::dsn($g{eu}->node('d'), undef, 'us'));
 $g{eu}->sql($_, q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'us'}) foreach qw(a b c);
 exchange('nodes that have joined send and receive');
 
+# a new member may have lacked the logs for the position
+feed_state($g{$_}, $writer{$_}, 'current', q{direction = 'receive'}) or die foreach @regions;
+my $compared = comparisons();
 dsn_set(partner_dsn($g{eu}, 'us'));
 foreach my $region (@regions)
 {
