@@ -22,7 +22,7 @@ SQL
 
 # These are reached in other situations, by tests of their subjects.
 my @ELSEWHERE = qw(
-  copy_before_snapshot fill_awaits_donor gossip_after_barrier gossip_before_incarnation gossip_before_question
+  copy_before_snapshot feed_before_commit fill_awaits_donor gossip_after_barrier gossip_before_incarnation gossip_before_question
   ids_before_commit join_before_differences large_written leader_before_round leave_after_row leave_before_row
   parallel_before_write parallel_certified parallel_written placement_drop rejoin_has_asked rejoin_has_invite rejoin_has_left
   release_after_clear release_before_clear repair_before_adopt repair_before_commit table_copied

@@ -12,6 +12,7 @@ use Replp2p;
 use Replp2p::Backup;
 use Replp2p::Feeds;
 use Replp2p::Leader;
+use Socket qw(IPPROTO_TCP TCP_NODELAY);
 use Test::More;
 
 my @numbers = 1 .. ($ENV{RP_SHOPS} // 2);
@@ -167,6 +168,7 @@ sub relay
 	my $select = IO::Select->new($client, $server);
 	my $left = $LINE_BYTES;
 
+	setsockopt($_, IPPROTO_TCP, TCP_NODELAY, 1) foreach $client, $server;
 	while ($left > 0)
 	{
 		foreach my $from ($select->can_read)
@@ -193,7 +195,7 @@ sub proxy_start
 	$SIG{$_} = 'IGNORE' foreach qw(CHLD PIPE);
 	while (my $client = $listener->accept)
 	{
-		next if fork();
+		close($client), next if fork();
 		my $server = IO::Socket::INET->new(PeerAddr => '127.0.0.1', PeerPort => $to);
 		relay($client, $server) if $server;
 		POSIX::_exit(0);
