@@ -193,7 +193,8 @@ sub proxy_start
 	return $listener->sockport if $proxy = fork() // die "fork: $!";
 	setpgrp;
 	# else the kept sessions of psql would never see the end of their input
-	POSIX::close($_) foreach grep { $_ > 2 && $_ != fileno $listener } map { m{(\d+)$} } glob('/proc/self/fd/*');
+	open(my $null, '<', '/dev/null') or POSIX::_exit(1);
+	POSIX::dup2(fileno $null, $_) foreach grep { $_ > 2 && $_ != fileno $listener } map { m{(\d+)$} } glob('/proc/self/fd/*');
 	$SIG{$_} = 'IGNORE' foreach qw(CHLD PIPE);
 	while (my $client = $listener->accept)
 	{
