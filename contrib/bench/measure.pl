@@ -19,6 +19,7 @@ use Bench::Bytes;
 use Bench::Cluster;
 use Bench::Differences;
 use Bench::Distant;
+use Bench::Feeds;
 use Bench::Flow;
 use Bench::HotRows;
 use Bench::KeepUp;
@@ -47,7 +48,7 @@ my @MEASURES = (
 	[ memory => 0, \&Bench::Measures::memory ]);
 my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, @Bench::Bytes::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
 	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'further_node', 'placement', 'schema', 'schema_far', 'flow',
-	'large', 'real_schema', 'objects', 'hot_rows', 'beside_deletes', 'beside_bulk', 'distant', 'spokes');
+	'large', 'real_schema', 'objects', 'hot_rows', 'beside_deletes', 'beside_bulk', 'distant', 'spokes', 'feeds');
 
 my @arguments = @ARGV;
 my %option = (
@@ -371,6 +372,19 @@ sub group_distant
 	return group_follow(group_make($system, $count, is_distant => 1, %more), $create // 'SELECT');
 }
 
+# An origin, and a cluster for the databases of all shops.
+sub group_for_shops
+{
+	my ($system) = @_;
+	my $group = group_make($system, 1);
+	my $shops = $group->{receivers}[0];
+
+	$shops->sql("ALTER SYSTEM SET $_") foreach Bench::Feeds::settings($system);
+	$shops->stop('fast');
+	$shops->start;
+	return $group;
+}
+
 sub group_remove
 {
 	my ($system) = @_;
@@ -538,6 +552,10 @@ sub round_run
 	foreach my $system ($wanted{flow} ? grep { $_->name eq 'replp2p' } @order : ())
 	{
 		turn($system, 1, $round, \&group_one_way, [ flow => \&Bench::Flow::measure ]);
+	}
+	foreach my $system ($wanted{feeds} ? grep { $_->can('add_shop') } @order : ())
+	{
+		turn($system, $Bench::Feeds::SHOPS, $round, \&group_for_shops, [ feeds => \&Bench::Feeds::measure ]);
 	}
 	foreach my $system ($wanted{large} ? grep { $_->preload eq 'replp2p' } @order : ())
 	{

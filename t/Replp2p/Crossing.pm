@@ -10,6 +10,7 @@ use PostgreSQL::Test::Utils qw(append_to_file);
 use Replp2p;
 use Replp2p::Crossing::Changes;
 use Replp2p::Crossing::Tables;
+use Replp2p::Feeds;
 
 our $CONF = "max_locks_per_transaction = 1024\nmax_prepared_transactions = 5\nmax_wal_senders = 6\n";
 my $scripts = 0;
@@ -84,6 +85,7 @@ sub pass
 	$g->sql_all('SELECT replp2p.resume_apply()');
 	$self->settle;
 	my @wrong = ($self->_differences($way, @cells), $way->{fires} && $writers == 1 ? $self->_silent_triggers(@cells) : ());
+	push @wrong, $self->partner_differences(@cells) if $way->{feeds};
 	$self->_soundness_check;
 	$way->{undo}->($self, @cells) if $way->{undo};
 	$self->{is_filled} = $empties && !$has_rival && !@wrong && @cells == $self->tables;
@@ -232,9 +234,48 @@ sub settle
 		sub { !any { $_ } $g->sql_all(q{SELECT count(*) FROM replp2p.placements WHERE state <> 'active'}) });
 }
 
+# Return another group with the same tables, which is made at the first call. Its only node is "partner".
+sub partner
+{
+	my ($self) = @_;
+	my @tables = grep { !Replp2p::Crossing::Ways::feed_detour($_) } $self->tables;
+
+	return $self->{partner} if $self->{partner};
+	$self->{partner} = feed_group(['partner'], $Replp2p::Crossing::Tables::COMMON, conf => $CONF);
+	$self->{g}{nodes}{partner} = $self->{partner}->node('partner');
+	$self->finish($self->start('partner', join '', map { "BEGIN;\n" . $_->commands('definition') . "COMMIT;\n" . $_->commands('rule') } @tables));
+	$self->{g}->ddl('CREATE ROLE partner LOGIN');
+	return $self->{partner};
+}
+
+# Wait until the partner has a row that is written now, and compares no table. Die as soon as its rounds fail.
+sub partner_await
+{
+	my ($self) = @_;
+	my $marker = $self->{g}->sql('a', 'INSERT INTO marker SELECT count(*) FROM marker RETURNING n');
+
+	$self->await('the feeds of the partner', sub {
+		my ($has_marker, $is_current, $error) = split /\|/, first_sql($self->{partner}, <<"SQL"), 3;
+SELECT EXISTS (SELECT FROM marker WHERE n = $marker), bool_and(state = 'current'),
+	min(error_message) FILTER (WHERE state = 'stopped' OR failing_since < now() - interval '10 s') FROM replp2p.feeds
+SQL
+		die "the feeds fail: $error\n" if $error;
+		return $has_marker eq 't' && $is_current eq 't';
+	});
+}
+
 #
 # Checks.
 #
+
+# Return what is wrong in the partner's copies of the tables of some cells.
+sub partner_differences
+{
+	my ($self, @cells) = @_;
+	my @fed = grep { !Replp2p::Crossing::Ways::feed_detour(@$_) } @cells;
+
+	return @fed ? $self->_differences({ model => 'a', compares => ['partner'] }, @fed) : ();
+}
 
 # Return a hash: "table store place" => a digest of these rows.
 sub _digests
@@ -256,7 +297,7 @@ sub _digests
 sub _differences
 {
 	my ($self, $way, @cells) = @_;
-	my ($model, @names) = ($self->{writers} == 1 ? 'plain' : (), $way->{compares} ? @{ $way->{compares} } : $self->{g}->names);
+	my ($model, @names) = ($way->{model} // ($self->{writers} == 1 ? 'plain' : ()), $way->{compares} ? @{ $way->{compares} } : $self->{g}->names);
 	my @tables = Replp2p::Crossing::Ways::tables_of(@cells);
 	my %by_label = map { $_->label => $_ } @tables;
 	my $quiet_s = $self->{writers} == 2 ? $PostgreSQL::Test::Utils::timeout_default / 6 : 0;

@@ -137,9 +137,20 @@ sub start
 sub connect
 {
 	my ($self, $database) = @_;
-	my $session = PgSession->new($self->{port}, $USER, $database // $DATABASE);
+	my $session = PgSession->new($self->{port}, $USER, $database // $self->{database} // $DATABASE);
 	$session->limit($LIMIT + 30);
 	return $session;
+}
+
+# Create a database. Return an object like the cluster, whose session and dsn are for that database.
+sub database_add
+{
+	my ($self, $name) = @_;
+	my $other = bless { %$self, name => $name, database => $name }, ref $self;
+
+	$self->sql("CREATE DATABASE $name");
+	$other->{session} = $other->connect;
+	return $other;
 }
 
 # mode: of pg_ctl stop
@@ -208,7 +219,7 @@ sub dsn
 	my ($self, $user) = @_;
 	my $port = $self->{wire_port} // $self->{port};
 	my $host = $self->{is_distant} ? Torture::Wan::address(1) : '127.0.0.1';
-	return "host=$host port=$port dbname=$DATABASE user=" . ($user // $PEER);
+	return "host=$host port=$port dbname=" . ($self->{database} // $DATABASE) . ' user=' . ($user // $PEER);
 }
 
 sub target

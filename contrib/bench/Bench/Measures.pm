@@ -23,9 +23,9 @@ our $FAR_MS = 20;
 # Sizes: whole and quick.
 our %SIZE = (
 	whole => { idle => 10, transactions => 20_000, seconds => 10, bulk => 1_000_000, backlog => 60_000,
-		probes => 400, join_mb => 2048, objects => [ 1000, 4000 ] },
+		probes => 400, feed_s => 10, join_mb => 2048, objects => [ 1000, 4000 ] },
 	quick => { idle => 2, transactions => 20_000, seconds => 3, bulk => 100_000, backlog => 10_000,
-		probes => 100, join_mb => 200, objects => [ 100, 400 ] });
+		probes => 100, feed_s => 5, join_mb => 200, objects => [ 100, 400 ] });
 
 # CPU of a cluster by role and as a sum, each by count.
 sub report_cpu

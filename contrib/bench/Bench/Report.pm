@@ -135,6 +135,7 @@ our @SECTIONS = (
 			'sessions', 'private memory', 'idle cpu', 'idle wire', 'one row a second' ],
 	[ 'Two hubs and 48 spokes', map { "spokes, $_" } (map { ("$_, received", "$_, cpu") } 'one row a second', '17 off'),
 		'findings on a hub', 'wait_for_replication()', '17 off', 'equal nodes at the end' ],
+	[ 'Ten shops with their own rows', (map { "shops, $_, sender cpu" } 'idle', map { "$_ tx/s" } 20, 200, 2000), 'shops, latency' ],
 	[ 'Schema changes', 'schema, 900 small changes', 'schema, 900 temporary tables',
 		map { "schema, dump of 500 tables$_" } '', ', asleep', ', waits' ],
 	[ 'Many tables and partitions', map { ("objects, $_, cpu", "objects, $_, memory") } @Bench::Objects::NAMES ],

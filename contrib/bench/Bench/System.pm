@@ -67,6 +67,10 @@ sub add_peer { my ($self, $origin, $receiver, @others) = @_; die "not given\n" }
 # The two writers follow each other only if the system has a mesh. A system that cannot leaves it out.
 # sub add_writer { my ($self, $origin, $writer, $receiver) = @_ }
 
+# Let a database with an empty table get those rows of the origin that have a value in a column. A
+# system that cannot leaves it out.
+# sub add_shop { my ($self, $origin, $shop, $table, $column, $value) = @_ }
+
 # Like add_peer, for clusters with tables and no rows that all accept writes, each to all others.
 # A system that cannot do it leaves it out (can('mesh')) and says why.
 sub no_mesh { return 'it has none' }

@@ -40,6 +40,16 @@ sub add_writer
 	$self->subscribe($writer, $receiver, 'copy_data = false');
 }
 
+sub add_shop
+{
+	my ($self, $origin, $shop, $table, $column, $value) = @_;
+	my $name = $shop->name;
+
+	$origin->sql("CREATE PUBLICATION $name FOR TABLE $table WHERE ($column = $value)");
+	$shop->sql(sprintf("CREATE SUBSCRIPTION $name CONNECTION '%s' PUBLICATION $name", $origin->dsn));
+	$shop->poll($READY, 'initial copy');
+}
+
 sub subscribe
 {
 	my ($self, $origin, $receiver, @more) = @_;

@@ -48,6 +48,20 @@ sub add_writer
 	$self->add_peer($origin, $writer);
 }
 
+sub add_shop
+{
+	my ($self, $origin, $shop, $table, $column, $value) = @_;
+	my $name = $shop->name;
+
+	$self->set_up($shop);
+	$origin->sql("CREATE ROLE $name LOGIN");
+	$origin->sql("SELECT replp2p.add_partner('$name', role => '$name')");
+	$origin->sql("SELECT replp2p.send_table('$name', '$table', jsonb_build_object('$column', $value))");
+	$shop->sql(sprintf("SELECT replp2p.add_partner('origin', dsn => '%s')", $origin->dsn($name)));
+	$shop->sql("SELECT replp2p.receive_table('origin', '$table')");
+	$shop->poll("SELECT state = 'current' FROM replp2p.feeds", 'first comparison');
+}
+
 sub commit_totals
 {
 	my ($self, $receiver) = @_;

@@ -70,6 +70,7 @@ CREATE UNLOGGED TABLE fired (name text PRIMARY KEY);
 CREATE FUNCTION fire() RETURNS trigger LANGUAGE plpgsql
 	AS 'BEGIN INSERT INTO public.fired VALUES (TG_ARGV[0]) ON CONFLICT DO NOTHING; RETURN NULL; END';
 CREATE TABLE filler (n int);
+CREATE TABLE marker (n int PRIMARY KEY);
 CREATE TABLE ballast (v bytea);
 SQL
 
@@ -123,6 +124,17 @@ sub into { return $_[0]->has('inherited') ? "$_[0]{name}_child" : $_[0]{name} }
 
 # Return the tables that have rows.
 sub stores { return @{ $_[0]{leaves} }, $_[0]->has('foreign_key') ? "$_[0]{name}_ref" : () }
+
+# Return the arguments of send_table() and receive_table() for each of its feeds. The filter covers all rows.
+sub feeds
+{
+	my ($self) = @_;
+	my %is_leaf = map { $_ => 1 } @{ $self->{leaves} };
+
+	return map { "'$_'" } $self->stores unless $self->is_partitioned;
+	return qq{'$self->{name}', '{"p": [0, 1, 2, 3]}'},
+	  map { "'$_'" } grep { !$is_leaf{$_} } $self->stores;
+}
 
 # Return whether it has one of these features.
 sub has

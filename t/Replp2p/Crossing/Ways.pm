@@ -7,6 +7,7 @@ use PostgreSQL::Test::Utils qw(slurp_file system_or_bail);
 use Replp2p::Backlog;
 use Replp2p::Crossing;
 use Replp2p::Ends;
+use Replp2p::Feeds;
 use Replp2p::Leader;
 use Replp2p::Program;
 
@@ -19,6 +20,7 @@ use Replp2p::Program;
 #   fires       apply writes the rows, so replica triggers fire on b
 #   discards    the node has changes of the second writer, too, which it must lose
 #   compares    the nodes that must have the rows in the end, if not all
+#   feeds       the node of another group must have the rows, too, unless they take a detour
 #   undo        runs after the comparison, and restores the group
 #   leader      a leads meanwhile
 #   no_rules    it runs before any table has a conflict handler or a merge
@@ -39,6 +41,7 @@ my @WAYS = (
 	backup => { take => \&backup, detour => \&not_placed_there, undo => \&new_node_remove, writers => [1] },
 	rejoin => { take => \&rejoin, writers => [ 1, 2 ] },
 	repair => { take => \&repair, writers => [1], discards => 1, compares => [qw(a b)] },
+	feed => { take => \&feed, detour => \&feed_detour, undo => \&feed_undo, writers => [ 1, 2 ], feeds => 1 },
 );
 my %WAYS = @WAYS;
 
@@ -548,6 +551,50 @@ sub repair
 	my $repaired = grep { /^[1-9]\d*$/ } split /\n/, $client->{output};
 	die "repair() has found no difference\n" unless $repaired;
 	return "repair() has mended $repaired tables";
+}
+
+#
+# Another group.
+#
+
+sub feed_detour { return $_[0]->has(qw(no_key placed)) ? 'a table that is placed, or has no key, has no feed' : () }
+
+# The first comparison finds no rows in the other group, or those of an earlier pass. Later rounds bring the cells.
+sub feed
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my $partner = $x->partner;
+	my @tables = grep { !feed_detour($_) } tables_of(@cells);
+	my $feeds = sub { join '', map { "SELECT replp2p.$_[0]_table('$_[1]', $_);\n" } "'marker'", map { $_->feeds } @tables };
+	my $comparisons = 'SELECT table_name, started FROM replp2p_feeds.tables';
+
+	$g->sql_all('SELECT replp2p.resume_apply()');    # the definitions are schema changes
+	$x->finish($x->start('a', "BEGIN; SELECT replp2p.add_partner('partner', role => 'partner');\n" . $feeds->('send', 'partner') . 'COMMIT'));
+	$x->settle;
+	$x->finish($x->start('partner', "BEGIN; SELECT replp2p.add_partner('group', dsn => '@{[ partner_dsn($g, 'partner') ]}');\n"
+		  . $feeds->('receive', 'group') . 'COMMIT'));
+	$x->partner_await;
+	die "after the first comparison, $_->[2]\n" foreach $x->partner_differences(@cells);
+
+	my %before = map { $_ => 1 } split /\n/, first_sql($partner, $comparisons);
+	pause($g, 'a', 'b') if $x->writers == 2;
+	$x->write(\@cells);
+	$g->sql_all('SELECT replp2p.resume_apply()');
+	$x->settle;
+	$x->partner_await;
+	my @compared = grep { !$before{$_} } split /\n/, first_sql($partner, $comparisons);
+
+	die "the partner has compared again: @compared\n" if @compared && !Replp2p::Crossing::Changes::empties($cells[0][1]);
+	return sprintf('the partner has compared %d tables, and %d of them again', scalar keys %before, scalar @compared);
+}
+
+sub feed_undo
+{
+	my ($x) = @_;
+
+	first_sql($x->partner, q{SELECT replp2p.drop_partner('group')});
+	$x->group->ddl(q{SELECT replp2p.drop_partner('partner')});
 }
 
 1;
