@@ -1,7 +1,7 @@
 # Bench::Feeds: ten shops get their own rows of one table, by feeds or by subscriptions with row filters.
 #
-# The shops are databases of one server. The sender's time is that of all its processes, also of the clients'
-# backends. It is taken without shops first, so the difference is what the shops cost.
+# The shops are databases of one server. The time of the sender's whole server includes the clients' backends, and is
+# also taken without shops. The difference of the two is noisy, so the processes that serve the shops are shown, too.
 package Bench::Feeds;
 
 use strict;
@@ -12,6 +12,7 @@ use Time::HiRes qw(sleep);
 
 use Bench::Load;
 use Bench::Usage;
+use Bench::Watch;
 
 our $SHOPS = 10;
 our @RATES = (20, 200, 2000);
@@ -58,7 +59,16 @@ sub shops_await
 	}
 }
 
-# Return the sender's milliseconds of CPU in a second, for each rate and for none.
+# Return the seconds of CPU of the sender's processes that exist only for the shops.
+sub serving_seconds
+{
+	my ($origin) = @_;
+
+	return sum0(map { (Bench::Watch::cpu_ns($_->[0]) // 0) / 1e9 } $origin->{session}->query(
+		q{SELECT pid FROM pg_stat_activity WHERE usename ~ '^shop' OR backend_type IN ('walsender', 'replp2p feed')}));
+}
+
+# Return the sender's milliseconds of CPU in a second, for each rate and for none: [ all processes, the serving ones ].
 sub costs
 {
 	my ($group, $seconds, @shops) = @_;
@@ -67,7 +77,7 @@ sub costs
 
 	foreach my $rate (0, @RATES)
 	{
-		my $before = Bench::Usage::seconds($origin);
+		my @before = (Bench::Usage::seconds($origin), serving_seconds($origin));
 
 		$rate ? Bench::Load::pgbench_end(load_start($group, $rate, $seconds)) : sleep $seconds;
 		Bench::Load::clients_gone($origin);
@@ -79,7 +89,7 @@ sub costs
 			die "the shops have not caught up\n" if now() > $end;
 			sleep 0.1;
 		}
-		$ms{$rate} = 1000 * (Bench::Usage::seconds($origin) - $before) / $seconds;
+		$ms{$rate} = [ map { 1000 * ($_ - shift @before) / $seconds } Bench::Usage::seconds($origin), serving_seconds($origin) ];
 	}
 	return \%ms;
 }
@@ -131,11 +141,11 @@ sub measure
 
 	shops_await($group, @shops);
 	my $all = costs($group, $size->{feed_s}, @shops);
-	$found->('shops, idle, sender cpu', 'for each shop', 'ms/s', ($all->{0} - $alone->{0}) / $SHOPS);
+	$found->('shops, idle, sender cpu', 'for each shop', 'ms/s', $all->{0}[1] / $SHOPS);
 	foreach my $rate (@RATES)
 	{
-		$found->("shops, $rate tx/s, sender cpu", @$_) foreach [ 'without shops', 'ms/s', $alone->{$rate} ],
-		  [ 'with shops', 'ms/s', $all->{$rate} ], [ 'for the shops', 'ms/s', $all->{$rate} - $alone->{$rate} ];
+		$found->("shops, $rate tx/s, sender cpu", @$_) foreach [ 'without shops', 'ms/s', $alone->{$rate}[0] ],
+		  [ 'with shops', 'ms/s', $all->{$rate}[0] ], [ 'serving them', 'ms/s', $all->{$rate}[1] ];
 	}
 	my @ms = delays($group, @shops);
 	$found->('shops, latency', @$_) foreach [ 'p50', 'ms', Bench::Load::percentile(50, @ms) ], [ 'max', 'ms', $ms[-1] ];
