@@ -42,9 +42,11 @@ void
 rp_values_to_slot(RpRelationMap *map, const P2pValue *values, TupleTableSlot *slot, bool *given,
 				  bool *unavailable)
 {
-	RpOwner before;
+	RpOwner before = {0};
 
-	rp_owner_begin(map->role, &before);
+	/* A plain key runs no code of users, and changing the role costs more than decoding it. */
+	if (given != NULL || !rp_values_are_plain(map, values))
+		rp_owner_begin(map->role, &before);
 	ExecClearTuple(slot);
 	memset(slot->tts_isnull, true, sizeof(bool) * map->natts);
 	memset(slot->tts_values, 0, sizeof(Datum) * map->natts);
