@@ -32,6 +32,8 @@
 
 static StringInfoData received; /* scratch space of value_receive; data NULL: none */
 
+static bool plain_values_read(const RpRelationMap *map, const P2pValue *values,
+							  TupleTableSlot *slot);
 static Datum value_receive(RpRelationMap *map, uint32 i, const P2pValue *value);
 static bool value_is_plain(const RpColumnMap *column, const P2pValue *value);
 static bool value_read(const RpColumnMap *column, const P2pValue *value, Datum *datum);
@@ -42,11 +44,12 @@ void
 rp_values_to_slot(RpRelationMap *map, const P2pValue *values, TupleTableSlot *slot, bool *given,
 				  bool *unavailable)
 {
-	RpOwner before = {0};
+	RpOwner before;
 
-	/* A plain key runs no code of users, and changing the role costs more than decoding it. */
-	if (given != NULL || !rp_values_are_plain(map, values))
-		rp_owner_begin(map->role, &before);
+	/* changing the role costs more than decoding a plain key */
+	if (given == NULL && unavailable == NULL && plain_values_read(map, values, slot))
+		return;
+	rp_owner_begin(map->role, &before);
 	ExecClearTuple(slot);
 	memset(slot->tts_isnull, true, sizeof(bool) * map->natts);
 	memset(slot->tts_values, 0, sizeof(Datum) * map->natts);
@@ -121,6 +124,29 @@ rp_values_are_plain(const RpRelationMap *map, const P2pValue *values)
 			!value_is_plain(column, value))
 			return false;
 	}
+	return true;
+}
+
+/* Store the values in slot if that needs no function of a type. Returns false otherwise. */
+static bool
+plain_values_read(const RpRelationMap *map, const P2pValue *values, TupleTableSlot *slot)
+{
+	if (!rp_values_are_plain(map, values))
+		return false;
+	ExecClearTuple(slot);
+	memset(slot->tts_isnull, true, sizeof(bool) * map->natts);
+	memset(slot->tts_values, 0, sizeof(Datum) * map->natts);
+	for (uint32 i = 0; i < map->remote.ncolumns; i++)
+	{
+		const RpColumnMap *column = &map->columns[i];
+
+		if (column->attno < 0 || values[i].kind != P2P_VALUE_BINARY)
+			continue;
+		if (!value_read(column, &values[i], &slot->tts_values[column->attno]))
+			return false;
+		slot->tts_isnull[column->attno] = false;
+	}
+	ExecStoreVirtualTuple(slot);
 	return true;
 }
 
