@@ -404,8 +404,8 @@ rp_feed_answer(RpNode *node, const char *partner, const P2pFeedMessage *request,
 	uint8 hash[P2P_FEED_DIGEST_SIZE] = {0};
 	bool is_busy = false;
 	const List *asks = asks_read(request, hash, &is_busy);
-	bool continues = asked != NULL && !last->has_changes &&
-					 memcmp(hash, last->asked, sizeof(hash)) == 0;
+	bool continues =
+		asked != NULL && !last->has_changes && memcmp(hash, last->asked, sizeof(hash)) == 0;
 	P2pFeedReason reason = P2P_FEED_FINE;
 
 	rp_sender_required(node);

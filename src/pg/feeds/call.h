@@ -47,8 +47,8 @@ void rp_feed_call_begin(RpFeedCall *call, P2pBlock message);
  * Continue a call that has begun; is_ready says whether its socket is ready. Sets *reply or *error,
  * in CurrentMemoryContext. After a failure, the connection is closed.
  */
-RpCallResult rp_feed_call_continue(RpFeedCall *call, const char *dsn, bool is_ready, P2pBlock *reply,
-								   char **error);
+RpCallResult rp_feed_call_continue(RpFeedCall *call, const char *dsn, bool is_ready,
+								   P2pBlock *reply, char **error);
 /* Return the socket events for which a call waits, or 0. */
 uint32 rp_feed_call_events(const RpFeedCall *call);
 /* Return the monotonic time at which a call must be continued, even without an event. */

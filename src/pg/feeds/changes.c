@@ -269,7 +269,7 @@ logs_read(Search *search, RpSpan *span)
 		search->origin = origin;
 		if (after_seq < origin->read.seq &&
 			(slot < 0 || !rp_log_pass_with_values(search->node, slot, after_seq, origin->read.seq,
-											 change_visit, search)))
+												  change_visit, search)))
 			return false;
 	}
 	return true;
@@ -308,7 +308,7 @@ unmerged_add(Search *search, const RpSpan *span)
 			any = sent->is_tracked = true;
 	}
 	if (any && !rp_log_pass_with_values(search->node, RP_SELF, span->remerged_seq, own_seq,
-								   unmerged_visit, search))
+										unmerged_visit, search))
 		ereport(ERROR, errcode(RP_FEED_ELSEWHERE),
 				errmsg("apply has not merged the rows of node \"%s\" yet",
 					   rp_member_name(search->node, RP_SELF)));

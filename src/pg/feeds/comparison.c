@@ -42,7 +42,8 @@ rp_own_digest(const RpFeedTable *table)
 	{
 		const RpLeaf *leaf = lfirst(cell);
 
-		rp_digest_add(own.of_node, &leaf->rel->rd_rel->relfilenode, sizeof(leaf->rel->rd_rel->relfilenode));
+		rp_digest_add(own.of_node, &leaf->rel->rd_rel->relfilenode,
+					  sizeof(leaf->rel->rd_rel->relfilenode));
 		rp_digest_add(own.of_node, leaf->attnums, table->ncolumns * sizeof(AttrNumber));
 	}
 	return own;
@@ -121,16 +122,17 @@ row_hash(const RpReceivedTable *state, RpFeedTable *table, P2pBlock key)
 {
 	RpScratch scratch = rp_scratch_begin();
 	const RpLeaf *leaf = rp_feed_row_find(table, key);
-	uint64 hash =
-		leaf != NULL ? rp_feed_row_hash(state->digest, rp_feed_row_encode(table, leaf, leaf->row))
-					 : 0;
+	uint64 hash = leaf != NULL
+					  ? rp_feed_row_hash(state->digest, rp_feed_row_encode(table, leaf, leaf->row))
+					  : 0;
 
 	rp_scratch_end(scratch);
 	return hash;
 }
 
 void
-rp_feed_comparison_ask(const RpReceivedTable *state, RpFeedTable *table, uint32 budget, P2pFeedAsk *ask)
+rp_feed_comparison_ask(const RpReceivedTable *state, RpFeedTable *table, uint32 budget,
+					   P2pFeedAsk *ask)
 {
 	StringInfo piece = makeStringInfo();
 	P2pReader r = rp_block_reader(state->keys);

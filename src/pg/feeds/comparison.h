@@ -22,10 +22,11 @@ void rp_feed_comparison_start(RpReceivedTable *state, int64 round);
 
 /* Set the step and the piece of an ask. The piece has about a quarter of `budget` bytes. */
 void rp_feed_comparison_ask(const RpReceivedTable *state, RpFeedTable *table, uint32 budget,
-					   P2pFeedAsk *ask);
+							P2pFeedAsk *ask);
 /* Note the piece of a part, after its entries were written. ERROR if it does not fit the state. */
 void rp_feed_comparison_follow(RpReceivedTable *state, RpFeedTable *table, const P2pFeedPart *part);
 /* Prepare the next piece of a table, or end its comparison. */
-void rp_feed_comparison_prepare(RpReceivedTable *state, RpFeedTable *table, uint32 budget, int64 round);
+void rp_feed_comparison_prepare(RpReceivedTable *state, RpFeedTable *table, uint32 budget,
+								int64 round);
 
 #endif /* RP_FEEDS_COMPARISON_H */

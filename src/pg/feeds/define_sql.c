@@ -387,7 +387,8 @@ feed_define(FunctionCallInfo fcinfo, RpDirection direction)
 	RpFeed feed = {(rp_arg_required(fcinfo, 1, "relation"), PG_GETARG_OID(1)),
 				   RP_ARG_NAME(0, "partner"), direction, id_make(),
 				   PG_ARGISNULL(2) ? NULL : PG_GETARG_JSONB_P(2)};
-	Defining defining = defining_begin(psprintf("replp2p.%s_table()", rp_direction_names[direction]));
+	Defining defining =
+		defining_begin(psprintf("replp2p.%s_table()", rp_direction_names[direction]));
 	List *others = other_feeds(feed.table, feed.partner, direction);
 	const ListCell *cell;
 

@@ -133,13 +133,14 @@ feeds_parse(Oid table, const char *label)
 		const char *direction = string_of(member_find(object, "direction"));
 		RpFeed *feed = palloc_object(RpFeed);
 
-		*feed = (RpFeed) {
-			.table = table,
-			.partner = string_of(member_find(object, "partner")),
-			.direction = strcmp(direction, rp_direction_names[RP_SEND]) == 0 ? RP_SEND : RP_RECEIVE,
-			.id = member_number(object, "id"),
-			.filter = filter != NULL ? JsonbValueToJsonb(filter) : NULL,
-			.columns = member_strings(object, "columns")};
+		*feed =
+			(RpFeed) {.table = table,
+					  .partner = string_of(member_find(object, "partner")),
+					  .direction = strcmp(direction, rp_direction_names[RP_SEND]) == 0 ? RP_SEND
+																					   : RP_RECEIVE,
+					  .id = member_number(object, "id"),
+					  .filter = filter != NULL ? JsonbValueToJsonb(filter) : NULL,
+					  .columns = member_strings(object, "columns")};
 		if (strcmp(direction, rp_direction_names[feed->direction]) != 0)
 			label_refuse();
 		lfirst(cell) = feed;
@@ -360,7 +361,8 @@ label_allow(const ObjectAddress *object)
 	if (!superuser() && !rp_in_worker)
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("only a superuser can define feeds"),
-				errhint("To restore a dump without its feeds, use the option --no-security-labels."));
+				errhint(
+					"To restore a dump without its feeds, use the option --no-security-labels."));
 	if (object->classId != RelationRelationId || object->objectSubId != 0)
 		label_refuse();
 	if (OidIsValid(table))

@@ -46,9 +46,8 @@ former_is_pending(RpNode *node, const char *name)
 		LWLockAcquire(&node->lock, LW_SHARED);
 		is_pending = rp_member_is_former(member) && !member->is_done &&
 					 strcmp(member->name, name) == 0 &&
-					 (member->status == RP_MEMBER_LEFT
-						  ? applied_seq < member->left_seq
-						  : !rp_evictions_were_final(node));
+					 (member->status == RP_MEMBER_LEFT ? applied_seq < member->left_seq
+													   : !rp_evictions_were_final(node));
 		LWLockRelease(&node->lock);
 		if (is_pending)
 			return true;
@@ -153,7 +152,8 @@ rp_feed_node_choose(RpNode *node, RpFeedDefinitions *definitions, const char *na
 		return;
 	foreach(cell, definitions->former_nodes)
 	{
-		if (strcmp(lfirst(cell), name) != 0 && !predecessor_is_done(node, definitions, lfirst(cell)))
+		if (strcmp(lfirst(cell), name) != 0 &&
+			!predecessor_is_done(node, definitions, lfirst(cell)))
 			former = lappend(former, lfirst(cell));
 	}
 	definitions->former_nodes = lappend(former, unconstify(char *, definitions->node));

@@ -53,7 +53,8 @@ texts_of(const JsonbValue *value)
 		JsonContainerSize(value->val.binary.data) == 0)
 		filter_refuse();
 	for (uint32 i = 0; i < JsonContainerSize(value->val.binary.data); i++)
-		texts = lappend(texts, scalar_text(getIthJsonbValueFromContainer(value->val.binary.data, i)));
+		texts =
+			lappend(texts, scalar_text(getIthJsonbValueFromContainer(value->val.binary.data, i)));
 	return texts;
 }
 
@@ -108,7 +109,8 @@ rp_filter_make(Jsonb *filter, Oid table)
 	while (JsonbIteratorNext(&members, &key, true) == WJB_KEY)
 	{
 		(void) JsonbIteratorNext(&members, &value, true);
-		conditions = lappend(conditions, condition_make(table, scalar_text(&key), texts_of(&value)));
+		conditions =
+			lappend(conditions, condition_make(table, scalar_text(&key), texts_of(&value)));
 	}
 	AtEOXact_GUC(false, level);
 	return conditions;

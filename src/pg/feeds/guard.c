@@ -127,8 +127,9 @@ rp_feed_truncate_utility(RpUtilityCall *call)
 {
 	const ListCell *cell;
 
-	foreach(cell, rp_in_worker ? NIL
-							   : rp_truncated_tables(castNode(TruncateStmt, call->planned->utilityStmt)))
+	foreach(cell, rp_in_worker
+					  ? NIL
+					  : rp_truncated_tables(castNode(TruncateStmt, call->planned->utilityStmt)))
 	{
 		const List *feeds = is_guarded(lfirst_oid(cell)) ? receiving_feeds(lfirst_oid(cell)) : NIL;
 

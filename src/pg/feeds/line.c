@@ -113,8 +113,8 @@ request_make(void *arg)
 {
 	LineWork *work = arg;
 
-	work->message =
-		rp_feed_request(work->node, work->line->end.partner, work->line->budget, &work->line->ticket);
+	work->message = rp_feed_request(work->node, work->line->end.partner, work->line->budget,
+									&work->line->ticket);
 }
 
 static void
@@ -124,14 +124,16 @@ answer_make(void *arg)
 	RpLine *line = work->line;
 
 	line->request.budget = line->budget;
-	work->message = rp_feed_answer(work->node, line->end.partner, &line->request, &line->last_answer);
+	work->message =
+		rp_feed_answer(work->node, line->end.partner, &line->request, &line->last_answer);
 }
 
 static void
 reply_decode(void *arg)
 {
 	LineWork *work = arg;
-	P2pFeedKind expected = work->line->end.direction == RP_SEND ? P2P_FEED_REQUEST : P2P_FEED_ANSWER;
+	P2pFeedKind expected =
+		work->line->end.direction == RP_SEND ? P2P_FEED_REQUEST : P2P_FEED_ANSWER;
 
 	work->message = rp_wire_message_read(work->bytes);
 	if (work->message.kind != expected && work->message.kind != P2P_FEED_REFUSAL)
@@ -245,7 +247,8 @@ call_continue(RpNode *node, RpLine *line)
 {
 	P2pBlock reply;
 	char *error;
-	RpCallResult result = rp_feed_call_continue(&line->call, line->dsn, line->is_ready, &reply, &error);
+	RpCallResult result =
+		rp_feed_call_continue(&line->call, line->dsn, line->is_ready, &reply, &error);
 	P2pFeedMessage failure;
 
 	line->is_ready = false;

@@ -122,8 +122,8 @@ table_restart(const RpPartner *partner, ReceivedPart *received, int64 round)
 
 	if (part->outcome == P2P_PART_NOT_SENT && state->phase == RP_PHASE_NOT_SENT && !state->is_dirty)
 		return;
-	*state = (RpReceivedTable) {part->schema, part->table, .phase = RP_PHASE_NOT_SENT,
-							 .is_dirty = true};
+	*state =
+		(RpReceivedTable) {part->schema, part->table, .phase = RP_PHASE_NOT_SENT, .is_dirty = true};
 	rp_waiting_clear(partner->id, state);
 	if (part->outcome == P2P_PART_NOT_SENT)
 		return;
@@ -250,7 +250,8 @@ comparisons_prepare(const Receiving *receiving, const RpReceiverState *state)
 			ReceivedPart *received = lfirst(cell);
 
 			if (received->state == next)
-				rp_feed_comparison_prepare(next, received->table, receiving->reply->budget, state->round);
+				rp_feed_comparison_prepare(next, received->table, receiving->reply->budget,
+										   state->round);
 		}
 		prepared = next;
 	}

@@ -132,15 +132,16 @@ values_vanish(const ForeignKey *key, TupleTableSlot *old, TupleTableSlot *new)
 
 		if (old->tts_isnull[a])
 			return false;
-		vanish = vanish || new->tts_isnull[a] ||
-				 !datum_image_eq(old->tts_values[a], new->tts_values[a], att->attbyval, att->attlen);
+		vanish =
+			vanish || new->tts_isnull[a] ||
+			!datum_image_eq(old->tts_values[a], new->tts_values[a], att->attbyval, att->attlen);
 	}
 	return vanish;
 }
 
 void
 rp_feed_references_note(RpFeedReferences *references, TupleTableSlot *old, TupleTableSlot *new,
-				   bool *is_held)
+						bool *is_held)
 {
 	MemoryContext before;
 	const ListCell *cell;

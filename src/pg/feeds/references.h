@@ -19,7 +19,7 @@ typedef struct RpFeedReferences RpFeedReferences;
 RpFeedReferences *rp_feed_references_begin(Relation rel, const RpPartner *partner);
 /* Note that `old` is replaced by `new`, or deleted if that is NULL. `references` may be NULL. */
 void rp_feed_references_note(RpFeedReferences *references, TupleTableSlot *old, TupleTableSlot *new,
-						bool *is_held);
+							 bool *is_held);
 /* Set the flag of each noted row that is still referenced. Returns whether there are any. */
 bool rp_feed_references_check(RpFeedReferences *references);
 

@@ -131,20 +131,23 @@ rp_feed_request(RpNode *node, const char *name, uint32 budget, RpTicket *ticket)
 	if (state->stopped == P2P_FEED_LOST)
 		return rp_wire_refusal(P2P_FEED_LOST, "");
 	requesting.compared = rp_feed_comparison_next(state->tables);
-	requesting.waiting = rp_waiting_sample(
-		partner->id, ticket->count % WAITING_ROUNDS == 0
-						 ? DT_NOBEGIN
-						 : now - WAITING_ROUNDS * INT64CONST(1000) * rp_feed_interval_ms, budget / 4);
+	requesting.waiting =
+		rp_waiting_sample(partner->id,
+						  ticket->count % WAITING_ROUNDS == 0
+							  ? DT_NOBEGIN
+							  : now - WAITING_ROUNDS * INT64CONST(1000) * rp_feed_interval_ms,
+						  budget / 4);
 	request.position = state->position;
 	request.tables = tables_ask(&requesting, partner);
 	request.is_urgent = requesting.compared != NULL;
 
-	*ticket = (RpTicket) {
-		.end = rp_feed_end(partner, RP_RECEIVE),
-		.round = state->round,
-		.is_old = state->stored_at < now - STORE_AFTER_US && request.tables.length > 0,
-		.is_due = requesting.is_due || request.is_urgent || state->stopped != P2P_FEED_FINE,
-		.count = ticket->count + 1};
+	*ticket =
+		(RpTicket) {.end = rp_feed_end(partner, RP_RECEIVE),
+					.round = state->round,
+					.is_old = state->stored_at < now - STORE_AFTER_US && request.tables.length > 0,
+					.is_due =
+						requesting.is_due || request.is_urgent || state->stopped != P2P_FEED_FINE,
+					.count = ticket->count + 1};
 	rp_digest_add(ticket->position, state->position.bytes, state->position.length);
 	return request;
 }

@@ -97,8 +97,9 @@ request_serve(Serving *serving, const P2pFeedMessage *request)
 		rp_feed_status_refused(serving->node, &serving->end, &serving->reply, false);
 	else if (partner_is_stuck(serving, request))
 	{
-		P2pFeedMessage failure = rp_wire_refusal(
-			P2P_FEED_FAILED, "the partner does not write the rows; see replp2p.feeds in that group");
+		P2pFeedMessage failure =
+			rp_wire_refusal(P2P_FEED_FAILED,
+							"the partner does not write the rows; see replp2p.feeds in that group");
 
 		rp_feed_status_refused(serving->node, &serving->end, &failure, false);
 	}
@@ -133,9 +134,10 @@ message_serve(void *arg)
 	if (message.kind == P2P_FEED_REQUEST)
 		request_serve(serving, &message);
 	else if (message.kind == P2P_FEED_OFFER || answer_take(serving, &message))
-		serving->reply = rp_feed_request(
-			serving->node, serving->partner->name,
-			message.kind == P2P_FEED_ANSWER ? message.budget : P2P_FEED_MIN_BUDGET, &ticket);
+		serving->reply =
+			rp_feed_request(serving->node, serving->partner->name,
+							message.kind == P2P_FEED_ANSWER ? message.budget : P2P_FEED_MIN_BUDGET,
+							&ticket);
 }
 
 /* SQL: feed(INOUT message bytea). */
@@ -151,7 +153,8 @@ rp_feed(PG_FUNCTION_ARGS)
 	P2pBlock reply;
 
 	if (message != NULL)
-		serving.bytes = (P2pBlock) {(const uint8 *) VARDATA_ANY(message), VARSIZE_ANY_EXHDR(message)};
+		serving.bytes =
+			(P2pBlock) {(const uint8 *) VARDATA_ANY(message), VARSIZE_ANY_EXHDR(message)};
 	rp_setting_override("client_min_messages", "error");
 	rp_setting_override("exit_on_error", "off"); /* an ERROR would reach the partner as FATAL */
 	rp_setting_override("lock_timeout", LOCK_TIMEOUT);
@@ -169,7 +172,8 @@ rp_feed(PG_FUNCTION_ARGS)
 	AtEOXact_GUC(false, level);
 	reply = rp_wire_message(&serving.reply);
 	(void) get_call_result_type(fcinfo, NULL, &result);
-	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(
-		BlessTupleDesc(result), &(Datum) {rp_arg_bytes(reply.bytes, reply.length).value},
-		&(bool) {false})));
+	PG_RETURN_DATUM(
+		HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(result),
+										  &(Datum) {rp_arg_bytes(reply.bytes, reply.length).value},
+										  &(bool) {false})));
 }

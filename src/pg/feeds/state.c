@@ -52,8 +52,8 @@ static const char *const commands[] = {
 static const char *const state_tables[] = {"positions", "tables", "waiting"};
 
 static const char *const causes[] = {
-	[RP_WAITS_UNSETTLED] = "unsettled",   [RP_WAITS_DUPLICATE] = "duplicate",
-	[RP_WAITS_FILTER] = "filter",         [RP_WAITS_REFERENCED] = "referenced",
+	[RP_WAITS_UNSETTLED] = "unsettled",    [RP_WAITS_DUPLICATE] = "duplicate",
+	[RP_WAITS_FILTER] = "filter",          [RP_WAITS_REFERENCED] = "referenced",
 	[RP_WAITS_PARTITION] = "no partition",
 };
 
@@ -152,13 +152,13 @@ table_read(uint64 row)
 	RpReceivedTable *table = palloc_object(RpReceivedTable);
 
 	*table = (RpReceivedTable) {.schema = column_name(row, 1),
-							 .name = column_name(row, 2),
-							 .columns = column_block(row, 4),
-							 .phase = (RpTablePhase) DatumGetChar(rp_column(row, 6)),
-							 .repeats = DatumGetBool(rp_column(row, 7)),
-							 .started = DatumGetInt64(rp_column(row, 8)),
-							 .cursor = column_block(row, 9),
-							 .keys = column_block(row, 10)};
+								.name = column_name(row, 2),
+								.columns = column_block(row, 4),
+								.phase = (RpTablePhase) DatumGetChar(rp_column(row, 6)),
+								.repeats = DatumGetBool(rp_column(row, 7)),
+								.started = DatumGetInt64(rp_column(row, 8)),
+								.cursor = column_block(row, 9),
+								.keys = column_block(row, 10)};
 	rp_column_bytes(row, 3, table->digest, sizeof(table->digest));
 	rp_column_bytes(row, 5, &table->own, sizeof(table->own));
 	return table;
@@ -256,11 +256,11 @@ table_forget(const char *state_table, int64 partner_id, const RpReceivedTable *t
 void
 rp_feed_state_store(int64 partner_id, RpReceiverState *state, const List *dropped)
 {
-	static RpStatement upsert = {
-		"INSERT INTO " RP_FEEDS_SCHEMA ".positions VALUES ($1, $2, $3, $4, now())"
-		" ON CONFLICT (partner_id) DO UPDATE"
-		" SET round = $2, position = $3, stopped = $4, stored_at = now()",
-		SPI_OK_INSERT, true};
+	static RpStatement upsert = {"INSERT INTO " RP_FEEDS_SCHEMA
+								 ".positions VALUES ($1, $2, $3, $4, now())"
+								 " ON CONFLICT (partner_id) DO UPDATE"
+								 " SET round = $2, position = $3, stopped = $4, stored_at = now()",
+								 SPI_OK_INSERT, true};
 	RpArg args[] = {rp_arg_int8(partner_id), rp_arg_int8(++state->round),
 					block_arg(state->position), rp_arg_int4(state->stopped)};
 	const ListCell *cell;

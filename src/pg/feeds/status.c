@@ -140,9 +140,9 @@ rp_feed_status_refused(RpNode *node, const RpFeedEnd *end, const P2pFeedMessage 
 	if (text == NULL)
 	{
 		const char *sent = (const char *) refusal->text.bytes;
-		P2pBlock plain =
-			rp_wire_refusal(refusal->reason, pnstrdup(sent != NULL ? sent : "", refusal->text.length))
-				.text;
+		P2pBlock plain = rp_wire_refusal(refusal->reason,
+										 pnstrdup(sent != NULL ? sent : "", refusal->text.length))
+							 .text;
 
 		text = psprintf("%s%s", by_partner ? "the partner says: " : "", (const char *) plain.bytes);
 	}

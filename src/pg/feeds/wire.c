@@ -145,7 +145,8 @@ rp_wire_refusal_for(const ErrorData *error)
 
 	return rp_wire_refusal(error->sqlerrcode == RP_FEED_ELSEWHERE ? P2P_FEED_ELSEWHERE
 																  : P2P_FEED_FAILED,
-						   is_private ? psprintf("error %s, which replp2p.feeds shows in that group",
-												 unpack_sql_state(error->sqlerrcode))
-									  : error->message);
+						   is_private
+							   ? psprintf("error %s, which replp2p.feeds shows in that group",
+										  unpack_sql_state(error->sqlerrcode))
+							   : error->message);
 }

@@ -39,8 +39,8 @@
 typedef struct FeedWorker
 {
 	RpNode *node;
-	List *lines;      /* RpLine *, in TopMemoryContext */
-	bool has_lines;   /* they are those of the definitions with `hash` */
+	List *lines;    /* RpLine *, in TopMemoryContext */
+	bool has_lines; /* they are those of the definitions with `hash` */
 	uint64 hash;
 	int64 needed_us;  /* when there last was a partner; monotonic */
 	int64 planned_us; /* monotonic */

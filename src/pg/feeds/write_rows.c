@@ -196,7 +196,8 @@ values_parse(Writing *writing, P2pBlock row)
 		if (column->is_ignored)
 			continue;
 		rp_owner_begin(input->role, &before);
-		writing->values[i] = InputFunctionCall(&input->function, text, input->ioparam, column->typmod);
+		writing->values[i] =
+			InputFunctionCall(&input->function, text, input->ioparam, column->typmod);
 		writing->nulls[i] = text == NULL;
 		rp_owner_end(&before);
 	}
@@ -299,7 +300,7 @@ incoming_store(Writing *writing, Destination *destination, RpReceivedRow *row, b
 		deferred_add(writing, destination, row, unchecked);
 	if (is_update)
 		rp_feed_references_note(destination->references, open->local,
-						   fits && unchecked == NIL ? open->store : NULL, &row->is_held);
+								fits && unchecked == NIL ? open->store : NULL, &row->is_held);
 	writing->round->has_written |= fits;
 	return fits;
 }
@@ -463,9 +464,9 @@ rp_received_rows_write(RpRoundWrites *round, RpFeedTable *table, const List *row
 	{
 		RpReceivedRow *row = lfirst(cell);
 
-		row->waits = row->is_held             ? RP_WAITS_REFERENCED
+		row->waits = row->is_held              ? RP_WAITS_REFERENCED
 					 : row->entry.is_unsettled ? RP_WAITS_UNSETTLED
-											  : RP_WAITS_NOT;
+											   : RP_WAITS_NOT;
 	}
 	inputs_prepare(&writing);
 	rows_visit(&writing, rows, row_remove);

@@ -57,7 +57,6 @@
 #include "tables/tables.h"
 #include "versions/xid_versions.h"
 
-
 PG_FUNCTION_INFO_V1(rp_set_conflict_handler);
 PG_FUNCTION_INFO_V1(rp_set_column_merge);
 PG_FUNCTION_INFO_V1(rp_get_table_handlers);

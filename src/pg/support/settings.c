@@ -139,8 +139,9 @@ static const IntSetting int_settings[] = {
 	 "Maximum time that code of a table's owner may take when one change is applied. 0 disables "
 	 "the limit.",
 	 &rp_change_timeout_ms, 0, INT_MAX, GUC_UNIT_MS},
-	{"replp2p.feed_interval", "Time between two rounds with a partner to which this group connects.",
-	 &rp_feed_interval_ms, 10, 3600 * 1000, GUC_UNIT_MS},
+	{"replp2p.feed_interval",
+	 "Time between two rounds with a partner to which this group connects.", &rp_feed_interval_ms,
+	 10, 3600 * 1000, GUC_UNIT_MS},
 	{"replp2p.blocker_timeout",
 	 "Time after which a session that blocks changes of other nodes is terminated, if it is idle "
 	 "in a transaction. 0 disables this.",

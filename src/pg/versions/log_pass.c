@@ -219,8 +219,8 @@ rp_log_pass_as_sent(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, 
 }
 
 bool
-rp_log_pass_with_values(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit,
-				   void *arg)
+rp_log_pass_with_values(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq,
+						RpPassVisit visit, void *arg)
 {
 	RpLogPass *pass = whole_create(node, slot, after_seq, visit, arg);
 

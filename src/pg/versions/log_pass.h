@@ -79,7 +79,7 @@ bool rp_log_pass_as_sent(RpNode *node, int slot, uint64 after_seq, uint64 limit_
 						 RpPassVisit visit, void *arg);
 /* Like rp_log_pass_as_sent(), but also visit each VALUES, as an item that has only a table. */
 bool rp_log_pass_with_values(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq,
-						RpPassVisit visit, void *arg);
+							 RpPassVisit visit, void *arg);
 /* Return the stamp of a transaction, or 0 if it is neither in the log nor in a kept segment. */
 P2pStamp rp_log_stamp(RpNode *node, int slot, uint64 seq);
 /* Like rp_log_pass_as_sent(), but visit just the void changes, which all other passes leave out. */

@@ -142,9 +142,8 @@ bucket_lower(RpNode *node, uint32 bucket, XLogRecPtr lsn)
 static bool
 is_exempt(void)
 {
-	return rp_in_worker &&
-		   (replorigin_session_origin != InvalidRepOriginId ||
-			!(rp_worker_is(RP_WORKER_JOIN) || rp_worker_is(RP_WORKER_FEED)));
+	return rp_in_worker && (replorigin_session_origin != InvalidRepOriginId ||
+							!(rp_worker_is(RP_WORKER_JOIN) || rp_worker_is(RP_WORKER_FEED)));
 }
 
 /* Announce that this transaction may delete from a table, or from any table (InvalidOid). */

@@ -118,7 +118,7 @@ static const char *const worker_mains[RP_WORKER_KINDS] = {
 	[RP_WORKER_CAPTURE] = "rp_capture_main", [RP_WORKER_GOSSIP] = "rp_gossip_main",
 	[RP_WORKER_APPLY] = "rp_apply_main",     [RP_WORKER_JOIN] = "rp_join_main",
 	[RP_WORKER_SWEEP] = "rp_sweep_main",     [RP_WORKER_HEALTH] = "rp_health_main",
-	[RP_WORKER_LEADER] = "rp_leader_main", [RP_WORKER_FEED] = "rp_feed_main",
+	[RP_WORKER_LEADER] = "rp_leader_main",   [RP_WORKER_FEED] = "rp_feed_main",
 };
 
 /* The launcher's state of one worker. */
