@@ -12,6 +12,7 @@
 #   make check-tools                                      a group under Patroni, pgBackRest, pg_repack and others
 #   make check-apps                                       Django, pg-boss, MediaWiki and Redmine lose their leader
 #   make check-container                                  containers form a group, and lose their leader (root)
+#   make check-kubernetes                                 the Helm chart, on the cluster that kubectl reaches
 #   make check-cassert                                    the tests on a server built with --enable-cassert
 #   make check-asan                                       the crossed features on such a server with AddressSanitizer
 #   make check-valgrind                                   a few tests on the server with assertions, under Valgrind
@@ -40,7 +41,7 @@
 
 OURS = check check-long check-full check-update check-tools check-apps check-postgres check-cassert check-asan check-valgrind coverage matrix demo demo-stop lint deps unit bench \
 	fuzz sim sim-plants sim-terms sim-parallel sim-gossip torture deb dist docs mixed format lint-deps long-deps full-deps compile_commands.json
-OURS += container container-up container-down check-container
+OURS += container container-up container-down check-container check-kubernetes
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
 
 ifneq ($(ASKED),)
@@ -93,6 +94,9 @@ container-up container-down:
 
 check-container:
 	@contrib/container/check
+
+check-kubernetes:
+	@contrib/helm/check
 
 # Server, psql and tests must have the same minor version, so the server is built from the same sources.
 check-postgres: deps
