@@ -372,6 +372,7 @@ WHERE pronamespace = 'replp2p'::regnamespace AND has_function_privilege('nobody'
 		'get_sequences', 'set_sequence',	-- judge their caller: sql/11_sequences.sql
 		'send_notification',	-- judges its caller: t/apply/notifications.pl
 		'check_copied_row',	-- only for COPY: t/values/unreadable.pl
+		'feed', 'guard_received_rows',	-- only for partners, and as a trigger: t/feeds/hostile.pl
 		'get_table_handlers', 'get_placements', 'get_dumped_settings',	-- say of tables no more than pg_class does
 		'revert_conflict', 'fk_violations')	-- judge their caller: sql/10_*
 SQL
