@@ -35,8 +35,6 @@ group:
   peers: []
   # A node has the host name POD.DOMAIN. Empty: NAMESPACE.svc.cluster.local
   domain: ""
-  # of the Service of each node
-  serviceType: ClusterIP
 
 # Backups are on if there is a claim or a Secret.
 backup:

@@ -36,7 +36,6 @@ metadata:
   name: {{ $.Release.Name }}-{{ $i }}
   labels: {{- include "replp2p.labels" (list $ "node") | nindent 4 }}
 spec:
-  type: {{ $.Values.group.serviceType }}
   publishNotReadyAddresses: true
   selector:
     statefulset.kubernetes.io/pod-name: {{ $.Release.Name }}-{{ $i }}
