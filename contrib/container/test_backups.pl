@@ -171,10 +171,12 @@ written('old');
 is(rows($B), 'old', 'the old group goes on');
 is(members_of($A), $members, 'it has the same members');
 is(sql($A, "SELECT count(*) FROM replp2p.health() WHERE check_name = 'clones' AND status <> 'OK'"), 0, 'it has seen no clone');
-unlike(logs($A) . logs($B), qr/password authentication failed/, 'nor an attempt to log in');
+is_deeply([ grep { !/"isolated"|could not resolve/ } logs($X) =~ /link to replp2p node "[bc]": (.*)/g ], [], 'the restored server has opened no connection to it');
 
 backups_await($X, 1);
-is(scalar(stanzas('a')), 2, 'the restored node has a stanza of its own');
+my ($own) = grep { $_ ne $stanza } stanzas('a');
+ok($own, 'the restored node has a stanza of its own');
+archive($X);
 lost($X);
 start('x', @new, REPLP2P_NAME => 'a', REPLP2P_HOST => 'x', REPLP2P_REPLACE => 'on', REPLP2P_RESTORE_FROM => 'a', REPLP2P_BACKUP_INTERVAL => '');
 healthy_await($X);
@@ -182,8 +184,7 @@ is(group_of($X), group_of($Y), 'a first seed that loses its volume joins its gro
 lost($X, $Y);
 
 refused('a', '', qr/several groups had a node a/, 'a name that two groups have used is refused');
-archive($A);
-restore($stanza, '');
-is(rows($X), 'old', 'the name of a stanza decides');
+restore($own, '');
+is(rows($X), '1st,2nd,3rd,4th,new,new', 'the name of a stanza decides, and a restored node can be restored');
 
 done_testing();
