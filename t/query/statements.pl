@@ -38,17 +38,21 @@ SQL
 # precede a string, and look like text.
 sub statements
 {
+	my ($beginning) = @_;
 	my $folder = $node->safe_psql('postgres', q{SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR'});
 	my ($library) = grep { -f } map { "$folder/replp2p.$_" } qw(so dylib);
 
-	return uniq map { /^.{0,7}?(?<![ (])((?:SELECT|INSERT|UPDATE|DELETE|WITH|TABLE) \S.*)/s }
+	return uniq map { /^.{0,7}?(?<![ (])($beginning\S.*)/s }
 	  slurp_file($library) =~ /([\t\n -~]{8,})\0/g;
 }
 
 # Return whether a statement has a placeholder of printf. One in quotes is for format() of SQL.
 sub has_placeholder { return $_[0] =~ s/'[^']*'//gr =~ /%\w/ }
 
-my @all = statements();
+# The first partner of a group gets these tables.
+$node->safe_psql('postgres', join ';', 'CREATE SCHEMA replp2p_feeds', statements(qr/CREATE TABLE replp2p_feeds\./));
+
+my @all = statements(qr/(?:SELECT|INSERT|UPDATE|DELETE|WITH|TABLE) /);
 my @constant = grep { !has_placeholder($_) } @all;
 Replp2p::figure(sprintf('%d statements are prepared; %d have placeholders', scalar @constant, @all - @constant));
 cmp_ok(scalar @constant, '>', 400, 'the statements of the library are found');
