@@ -32,8 +32,9 @@ sub start
 		REPLP2P_SEEDS => 'a,b,c', REPLP2P_LEADER => 'on', map { $_ => $options{$_} } grep { /^[A-Z]/ } keys %options);
 	my $host = $options{host} // $name;
 
-	podman(qw(run --detach --name), "${PREFIX}_$name", '--hostname', $host, '--network', $network, '--network-alias', $host,
-		'--volume', "${PREFIX}_" . ($options{volume} // $name) . ':/var/lib/postgresql' . ($name eq 'b' ? '/data' : ''),
+	podman(qw(run --detach --name), "${PREFIX}_$name", '--hostname', $host,
+		($options{network} ? ('--network', $options{network}) : ('--network', $network, '--network-alias', $host)),
+		'--volume', ($options{folder} // "${PREFIX}_" . ($options{volume} // $name)) . ':/var/lib/postgresql' . ($name eq 'b' ? '/data' : ''),
 		'--volume', "$WORK/secrets:/secrets:ro",
 		'--volume', "$WORK/" . ($options{scripts} // 'scripts') . ':/docker-entrypoint-initdb.d:ro',
 		(map { ('--env', "$_=$env{$_}") } keys %env), $IMAGE, @{ $options{arguments} // [] });
@@ -82,6 +83,7 @@ foreach (
 	[ { POSTGRES_DB_FILE => '/missing' }, qr/No such file/, 'a missing file is an error' ],
 	[ { REPLP2P_SEEDS => '' }, qr/set REPLP2P_SEEDS/, 'a container needs seeds' ],
 	[ { REPLP2P_SEEDS => 'a' }, qr/a single seed/, 'a node does not rely on a single seed' ],
+	[ { REPLP2P_TOKEN => 'short' }, qr/at least 16 characters/, 'a token must be long' ],
 	[ { REPLP2P_REPLACE => 'no' }, qr/must be on or off/, 'only "on" allows a replacement' ])
 {
 	my ($env, $pattern, $what) = @$_;
@@ -213,8 +215,72 @@ like(logs($X), qr/already has a node "c"/, 'the variable does not replace a node
 ok(!is_healthy($X), 'that container is not healthy');
 like(write_at('x'), qr/read-only transaction/, 'it accepts no write');
 lost($X);
-healthy_await(start('x', @moved));
+
+#
+# A node beyond the seeds, as in Kubernetes: its volume is an empty folder of root.
+#
+
+my $token = 'sixteen characters';
+mkdir "$WORK/volume" or die $!;
+exits_with(start('x', @moved, folder => "$WORK/volume"), qr/cannot write the volume/, 'a volume must be writable');
+removed($X);
+
+# Start x after the changes that Kubernetes makes for fsGroup at each mount.
+sub pod_start
+{
+	run('sh', '-c', 'chgrp -R 999 "$0" && chmod -R ug+rwX "$0" && find "$0" -type d -exec chmod g+s {} +', "$WORK/volume");
+	die "could not change the volume\n" if $?;
+	return start('x', @moved, folder => "$WORK/volume", REPLP2P_TOKEN => $token, @_);
+}
+
+sub http_get { return run(qw(curl --silent --insecure --noproxy * --max-time 20), @_) }
+
+healthy_await(pod_start());
 is(members_of($X), 'a,b,c,x', 'a container that is no seed joins, too');
+my $metrics = 'https://' . address($X) . ':8433/metrics';
+wait_until('x serves metrics', sub { http_get($metrics, '--header', "Authorization: Bearer $token") =~ /^pg_up 1$/m });
+like(http_get($metrics), qr/send the token/, 'the metrics need the token');
+wait_until('x answers load balancers without TLS', sub { http_get('http://' . address($X) . ':8432/leader') =~ /not the leader/ });
+
+$id = id_of($X);
+removed($X);
+healthy_await(pod_start());
+wait_until('x decides', sub { logs($X) =~ /joining again|is a member$/m });
+is(id_of($X), $id, 'it is the same node after another mount');
+
+#
+# That node is removed, and later evicted. Each time, it comes back with its volume.
+#
+
+podman('exec', $A, qw(replp2p remove -U admin -d app --name x));
+is(sql($A, 'CREATE TABLE missed AS SELECT 1 AS id'), '', 'the schema changes without the removed node');
+writes_await('without it');
+ok(!is_healthy($X) && logs($X) !~ /joining again/, 'it stays out while it runs');
+
+removed($X);
+healthy_await(start('y', REPLP2P_SEEDS => 'y', REPLP2P_LEADER => 'off'));
+pod_start(REPLP2P_SEEDS => 'y,z');
+wait_until('x decides', sub { logs($X) =~ /joining again|y: it is in another group/ });
+unlike(logs($X), qr/joining again|is a member$/m, 'it does not join another group');
+lost("${PREFIX}_y");
+
+removed($X);
+healthy_await(pod_start());
+is(members_of($A), 'a,b,c,x', 'after a start, it joins its own group again');
+is(sql($X, 'TABLE missed'), 1, 'it has the table that it has missed');
+
+is(sql($A, "CREATE TABLE cart (id int PRIMARY KEY); SELECT replp2p.set_writable('cart', 'anywhere')"), '', 'all nodes can write a table');
+wait_until('x knows that', sub { sql($X, "SET default_transaction_read_only = off; COMMIT; DELETE FROM cart") !~ /ERROR/ });
+removed($X);
+pod_start(network => 'none', REPLP2P_HOST => 'x');
+wait_until('x writes alone', sub { sql($X, "SET default_transaction_read_only = off; COMMIT; INSERT INTO cart VALUES (1)") !~ /error/i });
+removed($X);
+podman('exec', $A, qw(replp2p remove -U admin -d app --evict --yes --name x));
+pod_start();
+wait_until('x is back', sub { logs($X) =~ /was evicted: joining again.*is a member$/ms });
+healthy_await($X);
+is(members_of($A), 'a,b,c,x', 'a node that was evicted while it was off joins again');
+wait_until('a has the write that only x had', sub { sql($A, 'TABLE cart') eq '1' });
 
 writes_check($A, $B, $C, $X);
 is(sql($_, "SELECT string_agg(what, ', ' ORDER BY id) FROM ran"), 'sh on a, gz', "$_ has the rows of the first scripts once") foreach $A, $B, $C, $X;
