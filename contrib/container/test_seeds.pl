@@ -33,7 +33,7 @@ sub start
 	my $host = $options{host} // $name;
 
 	podman(qw(run --detach --name), "${PREFIX}_$name", '--hostname', $host,
-		($options{network} ? ('--network', $options{network}) : ('--network', $network, '--network-alias', $host)),
+		($options{network} ? ('--network', $options{network}) : ('--network', $network, map { ('--network-alias', $_) } $host, "$host.db")),
 		'--volume', ($options{folder} // "${PREFIX}_" . ($options{volume} // $name)) . ':/var/lib/postgresql' . ($name eq 'b' ? '/data' : ''),
 		'--volume', "$WORK/secrets:/secrets:ro",
 		'--volume', "$WORK/" . ($options{scripts} // 'scripts') . ':/docker-entrypoint-initdb.d:ro',
@@ -83,6 +83,7 @@ foreach (
 	[ { POSTGRES_DB_FILE => '/missing' }, qr/No such file/, 'a missing file is an error' ],
 	[ { REPLP2P_SEEDS => '' }, qr/set REPLP2P_SEEDS/, 'a container needs seeds' ],
 	[ { REPLP2P_SEEDS => 'a' }, qr/a single seed/, 'a node does not rely on a single seed' ],
+	[ { REPLP2P_SEEDS => 'a.east,b.west' }, qr/several domains: set REPLP2P_HOST/, 'a node does not guess its site' ],
 	[ { REPLP2P_TOKEN => 'short' }, qr/at least 16 characters/, 'a token must be long' ],
 	[ { REPLP2P_REPLACE => 'no' }, qr/must be on or off/, 'only "on" allows a replacement' ])
 {
@@ -217,10 +218,11 @@ like(write_at('x'), qr/read-only transaction/, 'it accepts no write');
 lost($X);
 
 #
-# A node beyond the seeds, as in Kubernetes: its volume is an empty folder of root.
+# A node beyond the seeds, as in Kubernetes: its volume is an empty folder of root, and the seeds have a domain.
 #
 
 my $token = 'sixteen characters';
+my @in_domain = (REPLP2P_SEEDS => 'a.db,b2.db,c.db');
 mkdir "$WORK/volume" or die $!;
 exits_with(start('x', @moved, folder => "$WORK/volume"), qr/cannot write the volume/, 'a volume must be writable');
 removed($X);
@@ -230,13 +232,19 @@ sub pod_start
 {
 	run('sh', '-c', 'chgrp -R 999 "$0" && chmod -R ug+rwX "$0" && find "$0" -type d -exec chmod g+s {} +', "$WORK/volume");
 	die "could not change the volume\n" if $?;
-	return start('x', @moved, folder => "$WORK/volume", REPLP2P_TOKEN => $token, @_);
+	return start('x', @in_domain, folder => "$WORK/volume", REPLP2P_TOKEN => $token, @_);
 }
 
 sub http_get { return run(qw(curl --silent --insecure --noproxy * --max-time 20), @_) }
 
+pod_start(REPLP2P_NAME => 'unknown');
+wait_until('x decides', sub { logs($X) =~ /REPLP2P_HOST|is a member$/m });
+like(logs($X), qr/waiting until this node's host name "unknown.db" resolves/, 'a node says that its host name does not resolve');
+removed($X);
+
 healthy_await(pod_start());
 is(members_of($X), 'a,b,c,x', 'a container that is no seed joins, too');
+like(sql($X, 'SELECT dsn FROM replp2p.local_node'), qr/host=x\.db /, 'its host name has the domain of the seeds');
 my $metrics = 'https://' . address($X) . ':8433/metrics';
 wait_until('x serves metrics', sub { http_get($metrics, '--header', "Authorization: Bearer $token") =~ /^pg_up 1$/m });
 like(http_get($metrics), qr/send the token/, 'the metrics need the token');
@@ -259,8 +267,8 @@ ok(!is_healthy($X) && logs($X) !~ /joining again/, 'it stays out while it runs')
 
 removed($X);
 healthy_await(start('y', REPLP2P_SEEDS => 'y', REPLP2P_LEADER => 'off'));
-pod_start(REPLP2P_SEEDS => 'y,z');
-wait_until('x decides', sub { logs($X) =~ /joining again|y: it is in another group/ });
+pod_start(REPLP2P_SEEDS => 'y.db,z.db');
+wait_until('x decides', sub { logs($X) =~ /joining again|y.db: it is in another group/ });
 unlike(logs($X), qr/joining again|is a member$/m, 'it does not join another group');
 lost("${PREFIX}_y");
 
@@ -272,7 +280,7 @@ is(sql($X, 'TABLE missed'), 1, 'it has the table that it has missed');
 is(sql($A, "CREATE TABLE cart (id int PRIMARY KEY); SELECT replp2p.set_writable('cart', 'anywhere')"), '', 'all nodes can write a table');
 wait_until('x knows that', sub { sql($X, "SET default_transaction_read_only = off; COMMIT; DELETE FROM cart") !~ /ERROR/ });
 removed($X);
-pod_start(network => 'none', REPLP2P_HOST => 'x');
+pod_start(network => 'none');
 wait_until('x writes alone', sub { sql($X, "SET default_transaction_read_only = off; COMMIT; INSERT INTO cart VALUES (1)") !~ /error/i });
 removed($X);
 podman('exec', $A, qw(replp2p remove -U admin -d app --evict --yes --name x));
