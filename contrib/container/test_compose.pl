@@ -1,5 +1,5 @@
 # The compose file: one command gives a group, HAProxy and the console. A client writes through HAProxy
-# while the leader is killed, and while all containers are created again.
+# while the leader is killed or frozen, and while all containers are created again.
 #
 # The script "compose" runs in a copy of its files, so that it writes its passwords there.
 use strict;
@@ -51,6 +51,32 @@ sub console_await
 }
 
 run(qw(cp compose compose.yml haproxy.cfg), $WORK);
+
+# A stand-in for the leader leaves one check unanswered while a client is connected. A real node cannot be
+# slow for exactly one check.
+my $stage = "${PREFIX}_stage";
+podman(qw(network create --internal), $stage);
+podman(qw(run --detach --no-healthcheck --network-alias berlin --network), $stage, '--name', "${PREFIX}_slow", $IMAGE,
+	qw(perl -MIO::Socket::INET -e), <<~'END');
+	my ($checks, $clients) = map { IO::Socket::INET->new(LocalPort => $_, Listen => 9) or die } 8432, 5432;
+	sub answer { my $check = $checks->accept; local $/ = "\r\n\r\n"; <$check>; print $check "HTTP/1.0 200 OK$/" }
+	$SIG{PIPE} = 'IGNORE';
+	$clients->blocking(0);
+	my $client;
+	answer() until $client = $clients->accept;
+	print $client "connected\n";
+	my $unanswered = $checks->accept;
+	answer() foreach 1, 2;
+	print $client "still connected\n";
+	END
+podman(qw(run --detach --no-healthcheck --network), $stage, '--name', "${PREFIX}_proxy", '--volume',
+	"$WORK/haproxy.cfg:/haproxy.cfg:ro", $IMAGE, qw(haproxy -db -f /haproxy.cfg));
+my $heard;
+wait_until('a client reaches the stand-in',
+	sub { ($heard = run(qw(podman exec), "${PREFIX}_proxy", qw(bash -c), 'cat </dev/tcp/127.0.0.1/5432')) =~ /^connected/ });
+like($heard, qr/still connected/, 'one slow check ends no session');
+removed("${PREFIX}_$_") foreach qw(slow proxy);
+
 compose('up');
 %password = run('cat', "$WORK/.env") =~ /^(\w+)=(.*)$/mg;
 is(host_sql('CREATE TABLE written (id uuid PRIMARY KEY)'), '', 'a client can write as soon as the command has ended');
@@ -75,6 +101,18 @@ is(run(qw(podman wait), $arrivals), 0, 'each client that has arrived meanwhile g
 podman('start', $leader);
 healthy_await($leader);
 console_await('when that node is back');
+
+$leader = leader_await(@nodes);
+my $sleeper = "${PREFIX}_sleeper";
+client_start($sleeper, $network, $password{POSTGRES_PASSWORD},
+	'until psql -XAtq -h "$0" -U postgres app -c "SELECT 1" -c "SELECT pg_sleep(86400)" | grep --line-buffered -x 1; do sleep 1; done',
+	address($haproxy));
+wait_until('a client waits for the leader', sub { logs($sleeper) =~ /^1$/m });
+podman('pause', $leader);
+is(run(qw(podman wait), $sleeper), 0, 'the session of a client ends while its leader is frozen');
+writes_await('while that node is still frozen');
+podman('unpause', $leader);
+healthy_await($leader);
 
 # HAProxy and the console stay, and must find the new addresses.
 my %before = map { address($_) => 1 } @nodes;
