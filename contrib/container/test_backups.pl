@@ -16,6 +16,7 @@ chmod 0755, $repository, "$WORK/scripts";
 write_file('scripts/1.sql', <<~'END');
 	CREATE TABLE t (id serial PRIMARY KEY, what text);
 	CREATE TABLE counted (id int PRIMARY KEY, n int NOT NULL);
+	CREATE TABLE person (id int PRIMARY KEY, email text UNIQUE);
 	CREATE TABLE placed (id int PRIMARY KEY);
 	INSERT INTO placed VALUES (1);
 	SELECT replp2p.set_column_merge('counted', 'n', 'counter');
@@ -106,6 +107,10 @@ is(scalar(stanzas($_)), 1, "$_ has one stanza") foreach qw(a b);
 unlike(logs($B), qr/took a backup/, 'a restart takes no backup before its time');
 
 sql($A, "SELECT replp2p.set_placement('placed', 1, '{a}')");
+sql($_, 'SELECT replp2p.pause_apply()') foreach $A, $B;
+sql($A, "INSERT INTO person VALUES (1, 'same')");
+sql($B, "INSERT INTO person VALUES (2, 'same')");
+sql($_, 'SELECT replp2p.resume_apply()') foreach $A, $B;
 my $without_leader = written('1st');
 written('2nd');
 archive($B);
@@ -126,6 +131,7 @@ archive($B);
 
 restore('b', $without_leader);
 is(rows($X), '1st', 'a restore to an earlier time uses the former stanza');
+is(sql($X, "SELECT count(*) FROM replp2p.conflicts WHERE conflict_type = 'replaced'"), 1, 'a displaced row is in the history of conflicts');
 lost($X);
 restore('b', '');
 is(rows($X), '1st,2nd,3rd', 'without a time, it uses all of the last one');
@@ -139,7 +145,7 @@ refused('c', '', qr/node c has no backup.*stanzas are: a-/, 'an unknown node is 
 refused('a', '2001-01-01 00:00:00+00', qr/has no backup from before/, 'so is a time before the first backup');
 refused('a', 'yesterday', qr/must be a time/, 'and a vague time');
 refused('a', '', qr/could not restore/, 'and a wrong key', PGBACKREST_REPO1_CIPHER_PASS => 'wrong');
-refused('a', '2100-01-01T00:00:00Z', qr/the recovery has failed/, 'and a time after the end of the archive');
+refused('a', sql($A, "SELECT now() + '1 day'"), qr/the recovery has failed/, 'and a time after the end of the archive');
 
 #
 # The old group gets a leader. A new group of two starts from the leader's backup, under its name.
