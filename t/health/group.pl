@@ -70,6 +70,17 @@ $g->sql('b', q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait
 $client->{handle}->finish;
 
 #
+# Archiving fails, and works again.
+#
+
+$g->node('b')->append_conf('postgresql.conf', "archive_mode = on\narchive_command = 'exit 1'");
+$g->node('b')->restart;
+$g->sql('b', q{SELECT pg_create_restore_point('x'); SELECT pg_switch_wal()});
+hears('a', 'b', 'archive', q{status = 'WARNING' AND detail ~ 'WAL file "[0-9A-F]{24}"' AND hint ~ 'Do not remove'}, 'a knows that b cannot archive');
+$g->set('b', 'archive_command', 'exit 0');
+hears_nothing('a', 'archive', 'a failure counts only while its file waits');
+
+#
 # A capture worker that does nothing.
 #
 

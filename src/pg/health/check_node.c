@@ -6,6 +6,9 @@
 
 #include <sys/statvfs.h>
 
+#include "access/xlog.h"
+#include "access/xlogarchive.h"
+#include "pgstat.h"
 #include "utils/timestamp.h"
 
 #include "health/checks.h"
@@ -291,6 +294,18 @@ rp_check_log_size(RpHealthRun *run)
 					 rp_member_state_name(state));
 	rp_found(run, state == RP_STATE_UNREACHABLE ? P2P_FOUND_LOG_SIZE_HELD : P2P_FOUND_LOG_SIZE,
 			 facts);
+}
+
+/* Does archiving fail? The statistics keep the last failure after a retry has succeeded. */
+void
+rp_check_archive(RpHealthRun *run)
+{
+	const char *file = pgstat_fetch_stat_archiver()->last_failed_wal;
+
+	if (!XLogArchivingActive())
+		run->fine = "archive_mode is off";
+	else if (file[0] != '\0' && XLogArchiveIsReady(file))
+		rp_found(run, P2P_FOUND_ARCHIVE_FAILS, (RpFacts) {.a = file});
 }
 
 /* Does a drill block links on purpose? */

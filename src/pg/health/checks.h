@@ -56,6 +56,9 @@ void rp_check_log_size(RpHealthRun *run);
 /* Say what is kept until all members have applied it, and for whom. This is never a finding. */
 void rp_check_kept(RpHealthRun *run);
 
+/* Report a WAL file that the server has failed to archive, and that still waits. */
+void rp_check_archive(RpHealthRun *run);
+
 /* Report that replp2p.unreachable_peers blocks links on purpose. */
 void rp_check_drill(RpHealthRun *run);
 
