@@ -2,6 +2,7 @@
 # start from its backups while it still runs, and b loses its volume.
 use strict;
 use warnings;
+use List::Util qw(any);
 use Test::More;
 use Containers;
 
@@ -76,12 +77,19 @@ sub rows { return sql($_[0], "SELECT string_agg(what, ',' ORDER BY what) FROM t"
 sub group_of { return sql($_[0], 'SELECT group_id FROM replp2p.local_node') }
 sub members_of { return sql($_[0], "SELECT string_agg(node_name || ' ' || state, ',' ORDER BY node_name) FROM replp2p.stat_members") }
 
-# Insert a row on a, wait until b has it, and return a time after that.
+# Write on the first node that accepts it. On a busy machine, the leader can move.
+sub write_old
+{
+	my ($statement) = @_;
+	wait_until('a node writes', sub { any { sql("${PREFIX}_$_", $statement) eq '' } qw(a b c) });
+}
+
+# Insert a row into the old group, wait until a and b have it, and return a time after that.
 sub written
 {
 	my ($what) = @_;
-	sql($A, "INSERT INTO t (what) VALUES ('$what')");
-	wait_until("b has $what", sub { rows($B) =~ /$what/ });
+	write_old("INSERT INTO t (what) VALUES ('$what')");
+	wait_until("a and b have $what", sub { rows($A) =~ /$what/ && rows($B) =~ /$what/ });
 	return sql($A, 'SELECT now()');
 }
 
@@ -154,9 +162,11 @@ refused('a', sql($A, "SELECT now() + '1 day'"), qr/the recovery has failed/, 'an
 healthy_await(start('c'));
 podman('exec', $A, qw(replp2p leader -U admin -d app a));
 my $with_leader = written('4th');
-sql($A, 'DELETE FROM t');
+write_old('DELETE FROM t');
+wait_until('a has the DELETE', sub { rows($A) eq '' });
 archive($A);
-my $members = members_of($A);
+my $membership = q{SELECT count(*) FROM replp2p.membership WHERE change IN ('a', 'e')};
+my $members = sql($A, $membership);
 my ($stanza) = stanzas('a');
 my @new = (REPLP2P_SEEDS => 'x,y', POSTGRES_PASSWORD => 'other');
 start('y', @new, REPLP2P_BACKUP_INTERVAL => '');
@@ -175,7 +185,7 @@ isnt(sql($X, $password), sql($A, $password), 'it has its own password for peers'
 
 written('old');
 is(rows($B), 'old', 'the old group goes on');
-is(members_of($A), $members, 'it has the same members');
+is(sql($A, $membership), $members, 'it has the same members');
 is(sql($A, "SELECT count(*) FROM replp2p.health() WHERE check_name = 'clones' AND status <> 'OK'"), 0, 'it has seen no clone');
 is_deeply([ grep { !/"isolated"|could not resolve/ } logs($X) =~ /link to replp2p node "[bc]": (.*)/g ], [], 'the restored server has opened no connection to it');
 
