@@ -17,9 +17,12 @@
 #define NEW_SCREEN "\033[H\033[2J"
 #define CLEAR_SCREEN "\033[H\033[J"
 
-/* Below the table: the first findings, and the nodes that this program could not ask. */
+/* Below the table: how many nodes may fail, the first findings, and the nodes without an answer. */
 static const char notes_sql[] =
-	"SELECT format('%s on %s: %s', f ->> 'status', f ->> 'node_name', f ->> 'detail'), '', ''"
+	"SELECT upper(left(r, 1)) || substr(r, 2) || '.', '', ''"
+	" FROM jsonb_extract_path_text($1, 'redundancy') r WHERE r IS NOT NULL"
+	" UNION ALL SELECT format('%s on %s: %s', f ->> 'status', f ->> 'node_name', f ->> 'detail'), "
+	"'', ''"
 	" FROM jsonb_path_query($1, '$.findings[0 to 3]') f"
 	" UNION ALL SELECT format('Could not ask %s: %s', n ->> 'node_name', n ->> 'error'), '', ''"
 	" FROM jsonb_path_query($1, '$.nodes[*] ? (@.error != null && @.state != \"unreachable\")') n"

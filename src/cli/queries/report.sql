@@ -7,12 +7,15 @@ WITH members AS (
 	FROM replp2p.stat_members m WHERE self OR state NOT IN ('left', 'evicted')
 ), origins AS (
 	SELECT origin, source, state, lag_transactions, extract(epoch FROM lag) AS lag_seconds FROM replp2p.stat_lag
+), health AS MATERIALIZED (
+	SELECT * FROM replp2p.health()
 )
 SELECT dsn, CASE WHEN self THEN jsonb_build_object(
 	'members', (SELECT jsonb_agg(to_jsonb(m) - 'self' - 'given_name') FROM members m),
 	'known_seqs', (SELECT jsonb_object_agg(origin, known_seq) FROM replp2p.stat_lag),
-	'findings', ARRAY(SELECT h FROM replp2p.health() h WHERE status <> 'OK'
+	'findings', ARRAY(SELECT h FROM health h WHERE status <> 'OK'
 		ORDER BY array_position('{CRITICAL,WARNING}', status), node_name, check_name),
+	'redundancy', (SELECT detail FROM health WHERE check_name = 'redundancy' AND status = 'OK'),
 	'placements', ARRAY(SELECT p FROM (SELECT relation::text, node_name, state FROM replp2p.placements) p ORDER BY p),
 	'node', jsonb_build_object(
 		'node_id', node_id,
@@ -27,6 +30,12 @@ SELECT dsn, CASE WHEN self THEN jsonb_build_object(
 		'applied', (SELECT transactions_applied FROM replp2p.stat_apply),
 		'conflicts', (SELECT coalesce(sum(count), 0) FROM replp2p.stat_conflicts),
 		'log_bytes', (SELECT sum(log_bytes) FROM replp2p.stat_log),
+		'disk', (SELECT detail FROM health WHERE check_name = 'kept' AND status = 'OK'),
+		'version', (SELECT extversion FROM pg_extension WHERE extname = 'replp2p'),
+		'server_version', split_part(current_setting('server_version'), ' ', 1),
+		'connections', (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'),
+		'max_connections', current_setting('max_connections')::int,
+		'links', ARRAY(SELECT l FROM (SELECT node_name, connected, extract(epoch FROM rtt) AS rtt_seconds FROM replp2p.stat_links) l),
 		'origins', ARRAY(SELECT o FROM origins o),
 		'cut_links', ARRAY(SELECT node_name FROM replp2p.stat_links WHERE cut OR (NOT connected AND errors > 0)),
 		'table_conflicts', ARRAY(SELECT c FROM (SELECT relation::text, sum(count) AS count, max(last_detected_at) AS last

@@ -34,6 +34,7 @@ WITH reports AS (
 	ORDER BY 1, 2, 3, (feed ->> 'lag_seconds')::numeric, feed ->> 'error_message', feed ->> 'state' = 'elsewhere'
 )
 SELECT jsonb_build_object('time', now(), 'nodes', jsonb_agg(node ORDER BY name),
+		'redundancy', $1 -> 0 -> 'redundancy',
 		'findings', $1 -> 0 -> 'findings', 'placements', $1 -> 0 -> 'placements', 'feeds', ARRAY(SELECT feed FROM feeds)),
 	jsonb_build_object('time', now(), 'nodes', jsonb_agg(jsonb_build_object('node_name', name,
 		'lag_seconds', node -> 'lag_seconds', 'written_per_second', node -> 'written_per_second')))

@@ -7,6 +7,8 @@
  */
 #include "postgres.h"
 
+#include <sys/statvfs.h>
+
 #include "lib/stringinfo.h"
 #include "utils/builtins.h"
 #include "utils/fmgrprotos.h"
@@ -15,6 +17,8 @@
 #include "health/kinds.h"
 #include "node/subjects/stats.h"
 #include "node/workers/worker.h"
+#include "support/directory.h"
+#include "support/small_file.h"
 #include "versions/xid_versions.h"
 
 /* Of more members than these, the line has only the number. */
@@ -23,6 +27,7 @@
 static char *members_down(const RpNodeView *view);
 static bool is_down(RpMemberState state);
 static char *member_behind(const RpNodeView *view);
+static char *free_space(const RpNodeView *view);
 static char *size_text(uint64 bytes);
 
 void
@@ -37,9 +42,10 @@ rp_check_kept(RpHealthRun *run)
 		whom = member_behind(run->view);
 	run->fine = MemoryContextStrdup(
 		run->memory,
-		psprintf("on disk%s: %s of change logs, %s of version index, %s of indexes for conflicts",
+		psprintf("on disk%s: %s of change logs, %s of version index, %s of indexes for conflicts%s",
 				 whom, size_text(rp_view_log_bytes(run->view)), size_text(rp_versions_bytes()),
-				 size_text(pg_atomic_read_u64(&run->node->stats->spilled_bytes))));
+				 size_text(pg_atomic_read_u64(&run->node->stats->spilled_bytes)),
+				 free_space(run->view)));
 }
 
 /* Name the members that cannot be reached; NULL if there are none. */
@@ -84,6 +90,18 @@ member_behind(const RpNodeView *view)
 		return "";
 	return psprintf(", with about %s that node %s has not acknowledged yet", size_text(bytes),
 					rp_name_quoted(view->members[laggard].m.name));
+}
+
+/* Say how much of the disk of the change logs is free; "" if that is unknown. */
+static char *
+free_space(const RpNodeView *view)
+{
+	struct statvfs disk;
+
+	if (statvfs(rp_file_path(view->dboid, RP_LOG_FOLDER), &disk) != 0)
+		return "";
+	return psprintf("; %s of %s are free", size_text((uint64) disk.f_bavail * disk.f_frsize),
+					size_text((uint64) disk.f_blocks * disk.f_frsize));
 }
 
 static char *

@@ -35,6 +35,7 @@ const RpCheck rp_checks[] = {
 	{"settings", rp_check_settings, "the settings of the server suit its nodes"},
 	{"synchronous", rp_check_synchronous, "no commit waits long for other nodes"},
 	{"leader", rp_check_leader, "the group needs no leader", true},
+	{"redundancy", rp_check_redundancy, "only an active node knows how many nodes may fail"},
 	{"replication_origins", rp_check_origins, "there are enough for all members"},
 	{"evictions", rp_check_evictions, "no eviction is in progress", true},
 	{"node_names", rp_check_node_names, "the names of the members are different", true},

@@ -125,6 +125,11 @@ void rp_find_connections(RpFindings *out, int joined);
 /* Check that synchronous commits work, and that no commit waits long for other members. */
 void rp_check_synchronous(RpHealthRun *run);
 
+/* check_redundancy.c: what the group survives */
+
+/* Say how many more nodes may fail. This is never a finding. */
+void rp_check_redundancy(RpHealthRun *run);
+
 /* check_placements.c: tables with replicas on some nodes */
 
 /* Check that the holders of placed tables can be reached. */

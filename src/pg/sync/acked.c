@@ -295,6 +295,23 @@ rp_acked_is_impossible(RpNode *node, RpAckKind kind, int *needed, int *others)
 	return impossible;
 }
 
+int
+rp_acked_votes(RpNode *node, RpAckKind kind, int *votes)
+{
+	RpQuorum quorum;
+	Acks acks = {0};
+
+	if (rp_quorum_parse(rp_synchronous_nodes, &quorum) != NULL)
+		return 0;
+	LWLockAcquire(&node->lock, LW_SHARED);
+	if (has_followers(node))
+		acks_read(node, kind, &quorum, &acks);
+	LWLockRelease(&node->lock);
+	for (int i = 0; i < acks.n; i++)
+		votes[acks.slots[i]] = 1;
+	return acks.needed;
+}
+
 XLogRecPtr
 rp_chosen_lsn(RpNode *node)
 {

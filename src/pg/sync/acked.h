@@ -34,6 +34,12 @@ void rp_acked_explain(RpNode *node, RpAckKind kind, XLogRecPtr awaited, StringIn
  */
 bool rp_acked_is_impossible(RpNode *node, RpAckKind kind, int *needed, int *others);
 
+/*
+ * Return how many acknowledgements a commit needs. Sets votes[slot] to 1 for each member that can
+ * give one.
+ */
+int rp_acked_votes(RpNode *node, RpAckKind kind, int *votes);
+
 /* Return whether commits wait for members to which this node is to have no link. */
 bool rp_acked_needs_relays(RpNode *node, RpAckKind kind);
 

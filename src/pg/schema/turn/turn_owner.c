@@ -48,6 +48,13 @@ static const P2pTurnMember *member_find(const P2pTurnFacts *facts, const P2pOrig
 static char *missing_voters(RpNode *node, const P2pTurnFacts *facts);
 static const char *name_of(RpNode *node, const P2pOrigin *origin);
 
+/* Return the half votes of a voter. The tie-breaker has one more. */
+static int
+halves_of(const P2pTurnEnd *end, const P2pOrigin *voter)
+{
+	return 2 + p2p_origin_equal(voter, &end->tie_breaker);
+}
+
 bool
 rp_turn_leaders_are_applied(RpNode *node)
 {
@@ -141,6 +148,24 @@ rp_turn_refuse(RpNode *node)
 				: errmsg("cannot change the schema: this node has not got the turn in time"),
 			errhint("See replp2p.health(), replp2p.schema_changes and replp2p.stat_lag. Run the "
 					"command again, or raise replp2p.ddl_lock_timeout."));
+}
+
+int
+rp_turn_votes(RpNode *node, int *votes)
+{
+	const TurnView *view = view_find(node);
+	const P2pTurnEnd *end = &view->facts.turn_log.end;
+
+	if (!view->is_voting)
+		return 0;
+	for (uint32 i = 0; i < end->nvoters; i++)
+	{
+		int slot = rp_member_by_origin(node, &end->voters[i]);
+
+		if (slot >= 0)
+			votes[slot] = halves_of(end, &end->voters[i]);
+	}
+	return (int) end->nvoters + 1;
 }
 
 /* SQL: the view schema_turn. */
@@ -253,14 +278,14 @@ missing_voters(RpNode *node, const P2pTurnFacts *facts)
 {
 	const P2pTurnEnd *end = &facts->turn_log.end;
 	StringInfo names = makeStringInfo();
-	uint32 halves = 0; /* the tie-breaker has half a vote more */
+	uint32 halves = 0;
 
 	for (uint32 i = 0; i < end->nvoters; i++)
 	{
 		const P2pTurnMember *voter = member_find(facts, &end->voters[i]);
 
 		if (voter != NULL && !voter->is_gone && voter->is_alive)
-			halves += 2 + p2p_origin_equal(&voter->origin, &end->tie_breaker);
+			halves += halves_of(end, &voter->origin);
 	}
 	for (uint32 i = 0; i < facts->nmembers; i++)
 	{

@@ -16,6 +16,9 @@ int rp_turn_lost_owner(RpNode *node);
 /* Return whether this node must apply something of another node before it can have the turn. */
 bool rp_turn_is_elsewhere(RpNode *node);
 
+/* Return how many votes a turn needs, or 0 if that is unknown. Sets votes[slot] for each voter. */
+int rp_turn_votes(RpNode *node, int *votes);
+
 /* Raise the ERROR for a command that has waited for the turn in vain. */
 pg_noreturn void rp_turn_refuse(RpNode *node);
 
