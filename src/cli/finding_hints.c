@@ -4,19 +4,20 @@
  *
  * A finding has a row here if its hint in pg/health/kinds.c says to call a function for which the
  * program has a command. Both must give the same advice, and the rules in the head of that file
- * apply here, too.
+ * apply here, too. hints.c replaces NODE by the node that the server's hint says to evict.
  */
 #include "postgres_fe.h"
 
 #include "finding_hints.h"
 #include "p2p_finding.h"
 
-#define GONE \
-	"If it is gone for good, first make sure that the other members do not reach it either: see " \
-	"replp2p.stat_members there. Then run \"replp2p remove --evict --name NODE\" for it."
-#define MISSING \
-	"Start its server, or repair the connection. The other members continue, and keep the " \
-	"changes that it lacks. " GONE
+#define IS_GONE \
+	" is gone for good, first make sure that the other members do not reach it either: see " \
+	"replp2p.stat_members there. Then run \"replp2p remove --evict --name NODE\"."
+#define GONE "If it" IS_GONE
+#define ONE_GONE "If one of them" IS_GONE
+#define START "Start NODE, or repair the connection. "
+#define MISSING START "The other members continue, and keep the changes that it lacks. " GONE
 #define REJOIN \
 	"If another server runs as this node, run \"replp2p uninstall\" here. Otherwise run " \
 	"\"replp2p rejoin\". It sends the writes that only this node has, or keeps them in " \
@@ -65,22 +66,21 @@ static const FindingHint hints[] = {
 	[P2P_FOUND_NO_CONTACT] = {MISSING, true},
 	[P2P_FOUND_NEVER_HEARD] = {MISSING, true},
 	[P2P_FOUND_EVICTION_WAITS] = {"Start those of these nodes that are down. The others confirm it "
-								  "automatically. The change logs are kept until then. " GONE},
+								  "automatically. The change logs are kept until then. " ONE_GONE},
 	[P2P_FOUND_DROPPED] =
 		{"Call replp2p.stat_reset() when you have read this. The evicted node can "
 		 "come back with its rows: run \"replp2p rejoin --via MEMBER\" there."},
-	[P2P_FOUND_LOG_SIZE_HELD] = {"If the node for which the logs are kept is down, start it, or "
-								 "repair the connection. " GONE
+	[P2P_FOUND_LOG_SIZE_HELD] = {"If NODE is down, start it, or repair the connection. " GONE
 								 " If the disk has enough space, raise replp2p.max_log_size."},
-	[P2P_FOUND_DISK_FILLS] = {"Start the node that is down, or repair the connection. " GONE},
+	[P2P_FOUND_DISK_FILLS] = {START GONE},
 	[P2P_FOUND_COMMITS_WAIT] = {"Start these nodes, or repair the connections. To wait for fewer "
-								"nodes, change replp2p.synchronous_nodes and reload. " GONE},
+								"nodes, change replp2p.synchronous_nodes and reload. " ONE_GONE},
 	[P2P_FOUND_APPLY_BLOCKED] =
 		{"The holder of the lock is not known yet. Run \"replp2p health\" again."},
 
 	[P2P_FOUND_TABLES_CLOSED] = {"They open when that transaction has ended, and this node has "
-								 "applied it. If that node is down, start its server. " GONE},
-	[P2P_FOUND_TURN_LOST] = {"Start its server, or repair the connection. " GONE},
+								 "applied it. If NODE is down, start its server. " GONE},
+	[P2P_FOUND_TURN_LOST] = {START GONE},
 	[P2P_FOUND_COMMAND_SKIPPED] =
 		{"Run \"replp2p verify\" there. Make the objects that it lists as on the other nodes, with "
 		 "replp2p.replicate_ddl set to \"off\", and run it again."},

@@ -157,6 +157,47 @@ node_append(StringInfo out, const char *name)
 	text_append(out, "\": ", true);
 }
 
+/*
+ * Return the malloc'd name in the call of evict_node() that a hint of the server has, or NULL. The
+ * name becomes part of a command. So it is NULL, too, if a shell would give the name a meaning.
+ */
+static char *
+evicted_name(const char *hint)
+{
+	static const char call[] = "replp2p.evict_node('";
+	static const char harmless[] =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
+	const char *name = strstr(hint, call);
+	size_t length;
+
+	/* a second call is part of a name */
+	if (name == NULL || strstr(name + 1, call) != NULL)
+		return NULL;
+	name += strlen(call);
+	length = strspn(name, harmless);
+	return length > 0 && strncmp(name + length, "')", 2) == 0 ? pnstrdup(name, length) : NULL;
+}
+
+/* Append a hint of the program to JSON, with the node that the server's hint names. */
+static void
+own_hint_append(StringInfo out, const char *text, const char *server_hint)
+{
+	char *name = evicted_name(server_hint);
+	const char *mark;
+
+	while (name != NULL && (mark = strstr(text, "NODE")) != NULL)
+	{
+		char *before = pnstrdup(text, mark - text);
+
+		text_append(out, before, true);
+		appendStringInfoString(out, name);
+		free(before);
+		text = mark + strlen("NODE");
+	}
+	text_append(out, text, true);
+	free(name);
+}
+
 /* Append the hint for a row of health(), without quotes. `hint` is the row's own JSON string. */
 static void
 row_hint_append(StringInfo out, const char *row, const char *hint)
@@ -164,18 +205,15 @@ row_hint_append(StringInfo out, const char *row, const char *hint)
 	const FindingHint *ours = finding_hint(strtol(value_find(row, "hint_code"), NULL, 10));
 	const char *node_name = value_find(row, "node_name");
 	bool is_of_other_node = *value_find(row, "heard") == '"' && *node_name == '"';
+	char *text = pnstrdup(hint + 1, string_end(hint) - hint - 1);
 
-	if (ours == NULL)
-	{
-		char *text = pnstrdup(hint + 1, string_end(hint) - hint - 1);
-
-		server_hint_append(out, text, true);
-		free(text);
-		return;
-	}
-	if (is_of_other_node && !ours->is_about_absence)
+	if (ours != NULL && is_of_other_node && !ours->is_about_absence)
 		node_append(out, node_name);
-	text_append(out, ours->text, true);
+	if (ours != NULL)
+		own_hint_append(out, ours->text, text);
+	else
+		server_hint_append(out, text, true);
+	free(text);
 }
 
 char *

@@ -174,7 +174,7 @@ $server{oslo}->reload;
 $server{oslo}->safe_psql('postgres', 'DROP DATABASE app WITH (FORCE); CREATE DATABASE app');
 program_like($add{oslo}, 2, qr/"oslo" is unreachable.*replace it.*nothing was changed/s, 'add offers to replace a dead node');
 my $health = [ 'health', '-d', $dsn{berlin} ];
-like(program(@$health)->{out} =~ s/\s+/ /gr, qr/run "replp2p remove --evict/, 'a hint of health() names a command');
+like(program(@$health)->{out} =~ s/\s+/ /gr, qr/Start oslo,.*run "replp2p remove --evict --name oslo"/, 'a hint of health() names a command, and the node');
 like(join(' ', map { $_->{hint} // '' } @{ decode_json(program(@$health, '--json')->{out}) }), qr/run "replp2p remove --evict/, 'also in JSON');
 program_like([ 'leader', 'oslo', '-d', $dsn{berlin} ], 1, qr/hint: See "replp2p health"/, 'and so does that of an error');
 program_like([ @{ $add{oslo} }, '--yes' ], 0, qr/node "oslo" is active/, 'it is replaced');

@@ -175,7 +175,7 @@ cases([],
 			SQL
 		my $finding = "FROM replp2p.health() WHERE check_name = 'log_size' AND detail ~ 'disk of the change logs will be full in '";
 		ok($g->eventually('a', "SELECT count(*) = 1 $finding"), 'health() says when the disk will be full');
-		like($g->sql('a', "SELECT hint $finding"), qr/Start node "b".*evict_node\(\)/, 'and what to do');
+		like($g->sql('a', "SELECT hint $finding"), qr/Start node "b".*evict_node\('b'\)/, 'and what to do');
 
 		$g->set('a', 'replp2p.max_log_size', '16MB');
 		like($g->sql('a', "SELECT detail || ' ' || hint FROM replp2p.health()

@@ -34,12 +34,14 @@
 #define CRITICAL P2P_SEVERITY_CRITICAL
 
 #define NO_LONGER "new changes no longer reach the other nodes: "
-#define GONE_HINT \
-	"If it is gone for good, first make sure that the other members do not reach it either: see" \
-	" replp2p.stat_members there. Then call replp2p.evict_node() for it."
+#define IF_GONE \
+	" is gone for good, first make sure that the other members do not reach it either: see" \
+	" replp2p.stat_members there. Then call "
+#define GONE_HINT "If it" IF_GONE "replp2p.evict_node({'a'})."
+#define ONE_GONE_HINT "If one of them" IF_GONE "replp2p.evict_node() for it."
+#define START_HINT "Start node {a}, or repair the connection. "
 #define MISSING_HINT \
-	"Start its server, or repair the connection. The other members continue, and keep the " \
-	"changes that it lacks. " GONE_HINT
+	START_HINT "The other members continue, and keep the changes that it lacks. " GONE_HINT
 #define OF_PARTNERS " (partners with this problem: {1})"
 #define LATE_HINT "See state and last_error in replp2p.stat_lag."
 
@@ -193,7 +195,7 @@ static const RpKind kinds[] = {
 							   MISSING_HINT, true},
 	[P2P_FOUND_HOLDER_UNREACHABLE] =
 		{"placements", WARN, "the replicas on node {a} cannot be reached",
-		 "Bring that node back. Otherwise another one gets them after replp2p.replace_after. See "
+		 "Bring node {a} back. Otherwise another one gets them after replp2p.replace_after. See "
 		 "replp2p.placements.",
 		 true},
 	[P2P_FOUND_MINORITY] =
@@ -218,7 +220,7 @@ static const RpKind kinds[] = {
 		 true},
 	[P2P_FOUND_FAULT] =
 		{"members", WARN, "node {a} does not follow the protocol{more}",
-		 "See the server log of that node: its disk or its change logs may be damaged. "
+		 "See the server log of node {a}: its disk or its change logs may be damaged. "
 		 "This node has refused what is wrong, and replicates everything else."},
 	[P2P_FOUND_PEER_TOO_OLD] =
 		{"versions", CRITICAL,
@@ -258,7 +260,7 @@ static const RpKind kinds[] = {
 	[P2P_FOUND_EVICTION_WAITS] =
 		{"evictions", WARN, "eviction is waiting for confirmation{more}",
 		 "Start those of these nodes that are down. The others confirm it automatically. "
-		 "The change logs are kept until then. " GONE_HINT,
+		 "The change logs are kept until then. " ONE_GONE_HINT,
 		 true},
 	[P2P_FOUND_EVICTION_GOES_ON] =
 		{"evictions", WARN, "an eviction is being completed{more}",
@@ -351,7 +353,7 @@ static const RpKind kinds[] = {
 		{"log_size", WARN,
 		 "the disk of the change logs will be full in {time 1} at the present rate, because node "
 		 "{a} is down, and {2} MB are kept for it",
-		 "Start node {a}, or repair the connection. " GONE_HINT},
+		 START_HINT GONE_HINT},
 	[P2P_FOUND_TABLES] = {"tables", WARN,
 						  "tables that are not replicated, or only in part: {1}{more}",
 						  "See the column warning of replp2p.tables.", true},
@@ -445,12 +447,12 @@ static const RpKind kinds[] = {
 		{"schema", WARN,
 		 "tables that other nodes cannot write, because node {a} closed them {time 1} ago: "
 		 "{2}{more}",
-		 "They open when the migration there has ended, and this node has applied it. If that node "
+		 "They open when the migration there has ended, and this node has applied it. If node {a} "
 		 "is down, start its server. " GONE_HINT},
 	[P2P_FOUND_TURN_LOST] = {"schema", WARN,
 							 "no node can change the schema: node {a} has the turn, and cannot be "
 							 "reached",
-							 "Start its server, or repair the connection. " GONE_HINT},
+							 START_HINT GONE_HINT},
 	[P2P_FOUND_COMMAND_SKIPPED] =
 		{"schema", WARN, "this node cannot change the schema, because it has skipped a command",
 		 "Call replp2p.verify() there. Make the objects that it lists as on the other nodes, with "
@@ -474,7 +476,7 @@ static const RpKind kinds[] = {
 	[P2P_FOUND_COMMITS_WAIT] =
 		{"synchronous", CRITICAL, "commits have been waiting for other nodes for {time 1}{more}",
 		 "Start these nodes, or repair the connections. To wait for fewer nodes, change "
-		 "replp2p.synchronous_nodes and reload. " GONE_HINT},
+		 "replp2p.synchronous_nodes and reload. " ONE_GONE_HINT},
 	[P2P_FOUND_COMMITS_UNSEEN] =
 		{"synchronous", CRITICAL,
 		 "commits wait, because replp2p is not connected to its own server as a standby{more}",
