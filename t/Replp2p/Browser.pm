@@ -52,6 +52,23 @@ sub visit { return $_[0]->call(POST => '/url', { url => $_[1] }) }
 # Return the value of a JavaScript expression.
 sub value { return $_[0]->call(POST => '/execute/sync', { script => "return $_[1]", args => [] }) }
 
+# Click the element that a CSS selector finds.
+sub click
+{
+	my ($self, $selector) = @_;
+	my ($element) = values %{ $self->call(POST => '/element', { using => 'css selector', value => $selector }) };
+
+	$self->call(POST => "/element/$element/click", {});
+}
+
+# Press a key, which is given by its code in the protocol.
+sub press
+{
+	my ($self, $key) = @_;
+
+	$self->call(POST => '/actions', { actions => [ { type => 'key', id => 'keys', actions => [ map { +{ type => $_, value => $key } } qw(keyDown keyUp) ] } ] });
+}
+
 # Set the size of the screen, and the color scheme: light or dark.
 sub device
 {

@@ -22,12 +22,27 @@ my $browser = Replp2p::Browser->new;
 sub text { return $browser->value("document.getElementById('$_[0]').textContent") }
 sub count { return $browser->value("document.querySelectorAll('$_[0]').length") }
 sub shows { my ($id, $pattern, $name) = @_; return ok($g->wait_until(sub { text($id) =~ $pattern }), $name) || diag text($id), text('failure') }
+sub update_await { my $before = text('updated'); $g->wait_until(sub { text('updated') ne $before }) or die 'the page stands still' }
+sub colors { return @{ $browser->value("[...new Set([...document.querySelectorAll('$_[0]')].map(e => getComputedStyle(e).color))]") } }
 
 # The browser keeps a password from an address like one that its user enters.
 $browser->visit($_) foreach $url =~ s{//(.*)}{//anybody:$ENV{REPLP2P_TOKEN}\@$1history}r, $url;
 shows('verdict', qr/3 of 3 nodes active/, 'the page shows the group');
 shows('picture', qr/Europe.*America.*berlin/, 'by location');
 ok($g->wait_until(sub { count('.flow') == 5 && count('.cut') == 0 }), 'with the ways of the changes; those of boston cross to Europe once');
+
+shows('redundancy', qr/^writes survive 2 more failures/, 'the headline says how many nodes may fail');
+is($browser->value("document.querySelector('section').textContent.slice(0, 5)"), 'Nodes', 'the nodes come first');
+is(count('section[hidden] :is(#progress, #placements, #conflicts, #rows)'), 4, 'empty cards are hidden');
+
+# The keyboard opens a node, although the page has changed since the node got the focus.
+$browser->value(q{document.querySelector('#nodes [data-node=lisbon]').focus()});
+update_await();
+$browser->press("\x{E007}");
+shows('subject', qr/^lisbon OK/, 'Enter opens a node');
+shows('details', qr/Versionreplp2p \d\S+, PostgreSQL \d.*Disk.* are freeConnections[1-9]\d* of \d+.*berlinconnected/, 'with its version, disk, connections and links');
+$browser->press("\x{E00C}");
+is(count('dialog[open]'), 0, 'Escape closes it');
 
 my $script = $g->node('berlin')->basedir . '/load.sql';
 append_to_file($script, "UPDATE item SET n = n + 1;\n");
@@ -40,7 +55,7 @@ shows('placements', qr/public.archiveberlin, lisbon$/, 'and placements');
 is(count('section[hidden] #feeds'), 1, 'without a partner, it has no card for feeds');
 $g->ddl(q{CREATE ROLE shop; SELECT replp2p.add_partner('shop', role => 'shop'), replp2p.send_table('shop', 'item')});
 shows('feeds', qr/shopsendpublic.item/, 'with one, it lists them');
-is(count('section[hidden]'), 0, 'visibly');
+is(count('section[hidden] #feeds'), 0, 'visibly');
 $g->ddl(q{SELECT replp2p.drop_partner('shop')});
 
 $g->set('berlin', 'replp2p.unreachable_peers', 'boston');
@@ -52,8 +67,7 @@ my %background;
 foreach my $device ([ 1200, 1060, 'light' ], [ 1200, 1060, 'dark' ], [ 375, 1700, 'light' ])
 {
 	$browser->device(@$device);
-	my $before = text('updated');
-	$g->wait_until(sub { text('updated') ne $before }) or die 'the page stands still';
+	update_await();
 	is($browser->value('document.documentElement.scrollWidth'), $device->[0], "it fits a screen of @$device");
 	$background{ $device->[2] } = $browser->value('getComputedStyle(document.body).backgroundColor');
 	$browser->screenshot("console-$device->[0]-$device->[2]");
@@ -98,11 +112,13 @@ program_like([ qw(leader lisbon -d), $g->node('berlin')->connstr('postgres') ], 
 shows('verdict', qr/active, lisbon leads$/, 'the page names it');
 shows('picture', qr/lisbon: leader/, 'so does the picture');
 is(count('.leader'), 1, 'which marks one node');
-my @names = qw(berlin boston lisbon oslo);
-$g->eventually($_, q{SELECT count(*) = 4 AND bool_or(leader) FROM replp2p.stat_members WHERE voter AND state = 'active'}) or die foreach @names;
+program_like([ qw(remove --name oslo --yes -d), $g->node('berlin')->connstr('postgres') ], 0, qr/oslo/, 'three nodes remain');
+my @names = qw(berlin boston lisbon);
+$g->eventually($_, q{SELECT count(*) = 3 AND bool_or(leader) FROM replp2p.stat_members WHERE voter AND state = 'active'}) or die foreach @names;
+shows('redundancy', qr/^writes survive 1 more failure \(3 of 3 voters/, 'one of them may fail');
 
 # A failover under load
-$browser->device(1200, 1190, 'light');
+$browser->device(1200, 1130, 'light');
 my $dead = leader_await($g, @names);
 my @alive = grep { $_ ne $dead } @names;
 sub load
@@ -117,16 +133,59 @@ $g->node($dead)->stop('immediate');
 $client->{handle}->kill_kill;
 my $successor = leader_await($g, @alive);
 $client = load($successor);
-shows('verdict', qr/3 of 4 nodes active, (?!$dead)\w+ leads/, 'a failover');
+shows('verdict', qr/2 of 3 nodes active, (?!$dead)\w+ leads/, 'a failover');
+shows('redundancy', qr/^one more failure stops writes/, 'no other node may fail');
 my $health = join '.*', map { $_ eq $dead ? "${_}WARNINGunreachable" : "${_}OK" } @names;
 shows('nodes', qr/$health/, 'the dead node has the warning, and no other');
 unlike(text('routes'), qr/$dead/, 'it has neither links nor detours');
 shows('events', qr/^(?=.*$dead lost).*$successor elected/, 'the events are listed');
 shows($_, qr/$successor elected/, "and marked in the chart of $_") foreach 'lag', 'throughput';
+is(count('#lag .election'), 1, 'only that event has a line');
+cmp_ok(count('#lag .mark'), '>', 1, 'the others have marks');
+like($browser->value("[...document.querySelectorAll('#lag .axis')].map(e => e.textContent).join()"), qr/^0 (\w+),[\d.,]+ \1,[\d,]+ \1$/, 'the axis has one unit');
+is(scalar colors("#picture [data-node=$dead], #nodes .WARNING, #findings .WARNING"), 1, 'the dead node has one color');
+my %is_of_state = map { $_ => 1 } colors('.OK, .WARNING, #failure, .faint');
+is(scalar(grep { !$is_of_state{$_} } colors('.series')), 3, 'no line of a chart has the color of a state');
 $browser->screenshot('console-failover');
+$browser->click("#picture [data-node=$dead]");
+shows('details', qr/no contact with node "$dead".*Start $dead,.*--evict --name $dead".*not connected/, 'a click shows its findings, and the hint names it');
+$browser->screenshot('console-node');
+$browser->press("\x{E00C}");
+$browser->device(375, 1700, 'light');
+update_await();
+$browser->screenshot('console-phone');
+
+# Fifty nodes: the page gets the answers of this group, with 47 spokes more.
+$browser->value(<<'JS' =~ s/\n/ /gr);
+(window.realFetch = fetch, window.fetch = async (path, options) => {
+	const answer = await (await realFetch(path, options)).json();
+	for (const {nodes} of path === 'conflicts' ? [] : [answer].flat()) {
+		const written = Math.max(...nodes.map(node => node.written_per_second ?? 0));
+		nodes.push(...Array.from({length: 47}, (_, i) => ({node_name: `shop-${i + 1}`, role: 'peer', hubs: [i % 3 ? 'berlin' : 'lisbon', 'boston'],
+			state: i % 20 === 7 ? 'unreachable' : 'active', health: i % 20 === 7 ? 'UNKNOWN' : 'OK', written_per_second: written * i / 100})));
+	}
+	return Response.json(answer);
+}, 0)
+JS
+shows('verdict', qr/of 50 nodes/, 'a large group');
+foreach my $device ([ 375, 2400, 'light' ], [ 1200, 1400, 'light' ])
+{
+	$browser->device(@$device);
+	update_await();
+	is($browser->value('document.documentElement.scrollWidth'), $device->[0], "it fits a screen of @$device");
+	$browser->screenshot("console-50-$device->[0]");
+}
+is(join(' ', map { count($_) } '.tile', '#picture .node', '#lag .legend > span'), '50 3 7', 'it has tiles, and few nodes in the picture and the legend');
+cmp_ok($browser->value("document.getElementById('nodes').offsetHeight"), '<', 600, 'all nodes fit one screen');
+is(scalar colors("#nodes :is([data-node=$dead], [data-node=shop-8])"), 1, 'a spoke that is down has the same color as a hub');
+$browser->click('#nodes [data-node=shop-2]');
+shows('details', qr/spoke of/, 'a tile opens its node');
+$browser->value('window.fetch = realFetch');
+
 $client->{handle}->kill_kill;
 $g->node($alive[-1])->stop('immediate');
 shows('verdict', qr/no leader at the moment/, 'the majority is lost');
+shows('redundancy', qr/^too few nodes are left for writes/, 'says the headline');
 
 program_stop($server, 'TERM');
 shows('failure', qr/out of date/, 'old data is marked');

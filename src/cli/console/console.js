@@ -7,9 +7,13 @@ const TIMEOUT_MS = 5000;
 const MINUTE_MS = 60000;
 const HISTORY_MS = 10 * MINUTE_MS;
 const NODE_RADIUS = 42;
-// The labels of events in a chart, in pixels
-const LABEL_ROWS = [6, 20];
-const LETTER_WIDTH = 6.5;
+// A larger group has tiles in place of a table, and its picture leaves out the spokes.
+const MAX_DETAILED_NODES = 10;
+// console.css has this many colors for the lines of a chart.
+const SERIES_COLORS = 6;
+// Marks of events that are closer than this many pixels become one.
+const MARK_WIDTH = 8;
+const TIME_UNITS = {ms: 0.001, s: 1, min: 60, h: 3600};
 
 //
 // Elements and texts
@@ -29,16 +33,42 @@ const part = id => document.getElementById(id);
 const note = text => html('p', {class: 'faint'}, text);
 const badge = status => html('span', {class: `badge ${status}`}, status);
 
-// Replace the content of a part, unless it is the same. So the reader can select a hint.
-function show(id, ...children) {
-	const next = fill(part(id).cloneNode(), {}, children);
-	if (!next.isEqualNode(part(id)))
-		part(id).replaceChildren(...next.childNodes);
+// Give an element the content of another. What is the same stays, and so do the focus and a selected hint.
+function patch(old, next) {
+	const children = [...next.childNodes];
+
+	while (old.childNodes.length > children.length)
+		old.lastChild.remove();
+	children.forEach((child, i) => {
+		const there = old.childNodes[i];
+
+		if (!there)
+			old.append(child);
+		else if (there.cloneNode().isEqualNode(child.cloneNode()))
+			patch(there, child);
+		else
+			there.replaceWith(child);
+	});
 }
 
-function table(titles, rows, empty) {
+// Replace the content of a part. A tile or circle changes when its node does, so the focus follows the name.
+function show(id, ...children) {
+	const focused = part(id).contains(document.activeElement) && document.activeElement.dataset.node;
+
+	patch(part(id), fill(part(id).cloneNode(), {}, children));
+	if (focused)
+		[...part(id).querySelectorAll('[data-node]')].find(element => element.dataset.node === focused)?.focus({preventScroll: true});
+}
+
+// The same for a part that has a card. An empty card is hidden.
+function cardShow(id, ...children) {
+	show(id, children);
+	part(id).closest('section').hidden = !part(id).hasChildNodes();
+}
+
+function table(titles, rows) {
 	const row = (tag, cells) => html('tr', {}, cells.map(cell => html(tag, {}, cell ?? '–')));
-	return rows.length ? html('table', {}, row('th', titles), rows.map(cells => row('td', cells))) : note(empty);
+	return rows.length ? html('table', {}, row('th', titles), rows.map(cells => row('td', cells))) : [];
 }
 
 const number = n => n?.toLocaleString('en', {maximumFractionDigits: n < 10 ? 1 : 0});
@@ -46,12 +76,14 @@ const clock = time => new Date(time).toLocaleTimeString('en-GB');
 const moment = time => new Date(time).toLocaleString('en-GB', {dateStyle: 'medium', timeStyle: 'medium'});
 const shorten = (text, length) => [...text].length > length ? [...text].slice(0, length - 1).join('') + '…' : text;
 
+const unitOf = (value, units) => Object.entries(units).findLast(([, size], i) => i === 0 || value >= size);
+
 function inUnits(value, units) {
-	const [name, size] = Object.entries(units).findLast(([, size], i) => i === 0 || value >= size);
+	const [name, size] = unitOf(value, units);
 	return value == null ? null : `${number(value / size)} ${name}`;
 }
 
-const duration = seconds => inUnits(seconds, {ms: 0.001, s: 1, min: 60, h: 3600});
+const duration = seconds => inUnits(seconds, TIME_UNITS);
 const bytes = n => inUnits(n, {B: 1, kB: 2 ** 10, MB: 2 ** 20, GB: 2 ** 30});
 
 function groupBy(items, field) {
@@ -68,6 +100,11 @@ function stateOf(node) {
 		return 'no answer';
 	return node.state === 'active' && node.role !== 'relay' && node.ready === false ? 'not ready' : node.state;
 }
+
+// Return the status that gives a node its color, wherever it is shown. Only its hubs report a spoke that is down.
+const statusOf = node => node.state === 'unreachable' && node.health !== 'CRITICAL' ? 'WARNING' : node.health;
+const stateOrLag = node => stateOf(node) === 'active' ? duration(node.lag_seconds) ?? 'active' : stateOf(node);
+const roleOf = node => node.hubs ? `${node.role}, spoke of ${node.hubs.join(', ')}` : node.role;
 
 function leaderText(nodes) {
 	const leader = nodes.find(node => node.leader);
@@ -102,12 +139,12 @@ function cutDraw(from, to) {
 }
 
 function nodeDraw(node, {x, y}) {
-	const state = stateOf(node);
-	return svg('g', {class: `node ${state === 'unreachable' ? 'CRITICAL' : node.health}${node.leader ? ' leader' : ''}`},
-		svg('title', {}, `${node.node_name}: ${state}, ${node.health}`),
+	return svg('g', {class: `node ${statusOf(node)}${node.leader ? ' leader' : ''}${node.state === 'unreachable' ? ' down' : ''}`,
+		'data-node': node.node_name},
+		svg('title', {}, `${node.node_name}: ${stateOf(node)}, ${statusOf(node)}`),
 		svg('circle', {cx: x, cy: y, r: NODE_RADIUS}),
 		svg('text', {class: 'name', x, y: y - 8}, shorten(node.node_name, 10)),
-		svg('text', {class: 'faint', x, y: y + 9}, state === 'active' ? duration(node.lag_seconds) ?? state : state));
+		svg('text', {class: 'state', x, y: y + 9}, stateOrLag(node)));
 }
 
 function locationDraw(name, places) {
@@ -142,32 +179,50 @@ function linksFind(nodes) {
 	return links;
 }
 
-function pictureShow(nodes) {
+// Draw these nodes, and the links between them.
+function pictureDraw(nodes, {cuts, flows}) {
 	const locations = groupBy(nodes, 'location');
 	const radius = nodes.length === 1 ? 0 : Math.max(135, nodes.length * 22);
 	const places = new Map(locations.flatMap(([, members]) => members).map((node, i) =>
 		[node.node_name, polar(2 * Math.PI * (i - 0.5) / nodes.length, radius)]));
-	const {cuts, flows, detours} = linksFind(nodes);
+	const isDrawn = pair => pair.every(name => places.has(name));
 	const ends = pair => pair.map(name => places.get(name));
 	const heights = [...places.values()].map(place => place.y);
 	const [top, half] = [Math.min(...heights) - 80, Math.max(radius, 135) + 65];
 
-	fill(part('picture'), {viewBox: [-half, top, 2 * half, Math.max(...heights) + 80 - top], class: nodes.length > 8 ? 'large' : ''}, []);
-	show('picture',
+	return svg('svg', {viewBox: [-half, top, 2 * half, Math.max(...heights) + 80 - top], role: 'img', 'aria-label': 'The ways that changes take'},
 		locations.filter(([name]) => name).map(([name, members]) => locationDraw(name, ends(members.map(node => node.node_name)))),
-		flows.map(pair => flowDraw(...ends(pair))),
-		cuts.map(pair => cutDraw(...ends(pair))),
+		flows.filter(isDrawn).map(pair => flowDraw(...ends(pair))),
+		cuts.filter(isDrawn).map(pair => cutDraw(...ends(pair))),
 		nodes.map(node => nodeDraw(node, places.get(node.node_name))));
-	show('routes', cuts.map(([a, b]) => html('p', {class: 'CRITICAL'}, `The link between ${a} and ${b} is cut.`)), detours.map(note));
+}
+
+function pictureShow(nodes) {
+	const links = linksFind(nodes);
+	const drawn = nodes.length > MAX_DETAILED_NODES ? nodes.filter(node => !node.hubs) : nodes;
+	const fits = drawn.length > 0 && drawn.length <= MAX_DETAILED_NODES;
+
+	show('picture', fits ? [pictureDraw(drawn, links), html('p', {class: 'legend faint'}, html('span', {}, '→ changes'),
+		html('span', {}, 'Each node shows its lag.'), drawn === nodes ? [] : html('span', {}, 'Spokes are not drawn.'))] : []);
+	show('routes', links.cuts.map(([a, b]) => html('p', {class: 'WARNING'}, `The link between ${a} and ${b} is cut.`)), links.detours.map(note));
+	part('picture').closest('section').hidden = !fits && !part('routes').hasChildNodes();
 }
 
 //
 // Charts
 //
 
-function colored(element, index) {
-	element.style.color = `hsl(${215 + index * 137.5} 65% var(--lightness))`;
-	return element;
+const seriesOf = (history, name, field) => history.map(point => point.nodes.find(node => node.node_name === name)?.[field]);
+const peakOf = values => values.reduce((a, b) => Math.max(a, b ?? 0), 0);
+
+// Return the nodes whose lines have a color and a name. In a large group, these have the highest peaks.
+function namedFind(history) {
+	const names = history.at(-1).nodes.map(node => node.node_name);
+	const ranks = ['lag_seconds', 'written_per_second'].map(field =>
+		names.map(name => [name, peakOf(seriesOf(history, name, field))]).sort((a, b) => b[1] - a[1]));
+	const highest = [...new Set(names.flatMap((_, i) => ranks.map(rank => rank[i][0])))].slice(0, SERIES_COLORS);
+
+	return names.filter(name => highest.includes(name));
 }
 
 // Return the least of 2, 4, 10, 20, 40 and so on that is at least this value.
@@ -176,75 +231,127 @@ function roundUp(value) {
 	return [1, 2, 4, 10].find(step => step * power >= value) * power;
 }
 
-// Draw a line for each event, and a label to its left if there is room. Elections and then later events get it first.
-function eventLinesDraw(events, bottom) {
-	const taken = [];
+// Mark the events below the axis. Only the latest election has a line and a label. The latest event is the first.
+function eventsDraw(events, {left, right, top, bottom}) {
+	const election = events.find(e => e.event === 'elected');
+	const marks = groupBy(events.map(e => ({...e, place: Math.round(e.x / MARK_WIDTH)})), 'place').map(([, near]) =>
+		svg('path', {class: 'mark', d: `M${near[0].x},${bottom + 4}l3.5,7h-7z`},
+			svg('title', {}, near.map(e => `${clock(e.happened_at)} ${e.message}`).join('\n'))));
 
-	return events.sort((a, b) => (b.event === 'elected') - (a.event === 'elected')).map(({x, event, node_name, message}) => {
-		const label = `${shorten(node_name ?? '', 10)} ${event}`;
-		const [start, end] = [x - 3 - label.length * LETTER_WIDTH, x - 3];
-		const y = LABEL_ROWS.find(row => start >= 0 && !taken.some(other => other.y === row && other.start < end + 8 && start < other.end + 8));
-
-		taken.push({y, start, end});
-		return svg('g', {class: 'event-line'}, svg('title', {}, message),
-			svg('path', {d: `M${x},${y ?? LABEL_ROWS.at(-1) + 10}V${bottom}`}), y ? svg('text', {class: 'end', x: end, y}, label) : []);
-	});
+	return [marks, election ? svg('g', {class: 'election'}, svg('path', {d: `M${election.x},${top - 6}V${bottom}`}),
+		svg('text', {class: `faint ${election.x > (left + right) / 2 ? 'end' : 'start'}`, x: election.x, y: top - 14},
+			`${shorten(election.node_name ?? '', 16)} elected`)) : []];
 }
 
-// Draw a field of each node over time. The axis reaches at least `least`.
-function chartShow(id, history, events, {field, format, least}) {
-	const [left, right, top, bottom] = [58, part(id).clientWidth - 16, 34, 155];
-	const names = history.at(-1).nodes.map(node => node.node_name);
+// Draw a field of each node over time. The axis reaches at least `least`, and has one of the units.
+function chartShow(id, {history, events, named}, {field, units, least}) {
+	const frame = {left: 58, right: part(id).clientWidth - 8, top: 22, bottom: 122};
+	const {left, right, top, bottom} = frame;
 	const ageOf = time => Math.max(0, Date.parse(history.at(-1).time) - Date.parse(time));
 	const ages = history.map(point => ageOf(point.time));
 	const minutes = Math.max(1, Math.ceil(ages[0] / MINUTE_MS));
-	const series = names.map(name => history.map(point => point.nodes.find(node => node.node_name === name)?.[field]));
-	const most = roundUp(series.flat().reduce((a, b) => Math.max(a, b ?? 0), least));
+	const series = new Map(history.at(-1).nodes.map(({node_name}) => [node_name, seriesOf(history, node_name, field)]));
+	const others = [...series.keys()].filter(name => !named.includes(name));
+	const peak = Math.max(least, ...[...series.values()].map(peakOf));
+	const [unit, size] = unitOf(peak, units);
+	const most = roundUp(peak / size) * size;
 	const x = age => right - (right - left) * age / (minutes * MINUTE_MS);
 	const y = value => bottom - (bottom - top) * value / most;
-	const line = values => values.map((value, i) =>
-		value == null ? '' : `${values[i - 1] == null ? 'M' : 'L'}${x(ages[i])},${y(value)}h0`).join('');
+	const line = (name, color) => svg('path', {class: `series ${color}`, d: series.get(name).map((value, i, values) =>
+		value == null ? '' : `${values[i - 1] == null ? 'M' : 'L'}${x(ages[i])},${y(value)}h0`).join('')});
+	const key = (color, text) => html('span', {}, html('span', {class: color}, '━ '), text);
 
 	show(id,
-		svg('svg', {height: bottom + 24},
+		svg('svg', {height: bottom + 30},
 			[0, most / 2, most].map(value => [svg('path', {class: 'grid', d: `M${left},${y(value)}H${right}`}),
-				svg('text', {class: 'faint end', x: left - 8, y: y(value)}, format(value))]),
-			svg('text', {class: 'faint', x: left + 30, y: bottom + 14}, `${minutes} min ago`),
-			svg('text', {class: 'faint end', x: right, y: bottom + 14}, 'now'),
-			eventLinesDraw(events.map(event => ({...event, x: x(ageOf(event.happened_at))})).filter(event => event.x >= left), bottom),
-			series.map((values, i) => colored(svg('path', {class: 'series', d: line(values)}), i))),
-		html('p', {class: 'legend'}, names.map((name, i) =>
-			html('span', {}, colored(html('span', {}, '● '), i), `${name} ${format(series[i].at(-1)) ?? '–'}`))));
+				svg('text', {class: 'axis faint end', x: left - 8, y: y(value)}, `${number(value / size)} ${unit}`)]),
+			svg('text', {class: 'faint start', x: left, y: bottom + 22}, `${minutes} min ago`),
+			svg('text', {class: 'faint end', x: right, y: bottom + 22}, 'now'),
+			eventsDraw(events.map(event => ({...event, x: x(ageOf(event.happened_at))})).filter(event => event.x >= left), frame),
+			others.map(name => line(name, 'other')), named.map((name, i) => line(name, `color${i}`))),
+		html('p', {class: 'legend'}, named.map((name, i) => key(`color${i}`, `${name} ${inUnits(series.get(name).at(-1), units) ?? '–'}`)),
+			others.length ? key('other', `${others.length} more`) : []));
 }
 
 //
 // Lists
 //
 
-function findingsShow({findings, nodes}) {
+const nodeButton = name => html('button', {'data-node': name}, name);
+const findingDraw = (f, who) => html('article', {}, html('p', {}, badge(f.status), who, f.detail), note(f.hint ?? ''));
+
+function headlineShow({findings, nodes, redundancy}) {
 	const worst = findings[0]?.status ?? 'OK';
+	const [, verdict, reasons] = (redundancy ?? '').match(/^([^(]*)(.*)$/);
 
 	document.title = `${worst} · replp2p`;
 	show('verdict', badge(worst), `${nodes.filter(node => node.state === 'active').length} of ${nodes.length} nodes active`,
 		leaderText(nodes));
-	show('findings', findings.length === 0 ? note('No node has found anything that needs attention.') : findings.map(f =>
-		html('article', {}, html('p', {}, badge(f.status), html('b', {}, `${f.node_name}: `), f.detail), note(f.hint ?? ''))));
+	show('redundancy', html('b', {}, verdict), html('span', {class: 'faint'}, reasons));
 }
 
 function eventsShow(events) {
 	const when = time => new Date(time).toDateString() === new Date().toDateString() ? clock(time) : moment(time);
 
-	show('events', events.length === 0 ? note('None is known.') : events.map(e => html('article', {},
+	cardShow('events', events.map(e => html('article', {},
 		html('p', {}, html('span', {class: 'faint'}, when(e.happened_at)), ' ', html('b', {}, `${e.node_name ?? ''} ${e.event}: `), e.message))));
 }
 
+// Return a tile for each node, with the spokes under the names of their hubs. Nodes that need attention come first.
+function tilesDraw(nodes) {
+	const rank = node => ['CRITICAL', 'WARNING', 'UNKNOWN', 'OK'].indexOf(statusOf(node));
+	const byName = (a, b) => a.localeCompare(b, 'en', {numeric: true});
+	const tile = node => html('button', {class: `tile ${statusOf(node)}`, 'data-node': node.node_name, title: node.node_name},
+		html('b', {}, node.node_name),
+		html('span', {}, statusOf(node) === 'OK' || stateOf(node) !== 'active' ? stateOrLag(node) : statusOf(node)));
+
+	return groupBy(nodes.map(node => ({...node, title: node.hubs ? `Spokes of ${node.hubs.join(', ')}` : ''})), 'title')
+		.sort(([a], [b]) => byName(a, b))
+		.map(([title, members]) => [title ? note(title) : [],
+			html('div', {class: 'tiles'}, members.sort((a, b) => rank(a) - rank(b) || byName(a.node_name, b.node_name)).map(tile))]);
+}
+
 function nodesShow(nodes) {
-	show('nodes',
+	show('nodes', nodes.length > MAX_DETAILED_NODES ? tilesDraw(nodes) :
 		table(['Node', 'Health', 'State', 'Lag', 'Transactions behind', 'Written/s', 'Applied/s', 'Logs', 'Role', 'Location'],
-			nodes.map(n => [html('b', {}, n.node_name), badge(n.health), stateOf(n), duration(n.lag_seconds), number(n.lag_transactions),
-				number(n.written_per_second), number(n.applied_per_second), bytes(n.log_bytes),
-				n.hubs ? `${n.role}, spoke of ${n.hubs.join(', ')}` : n.role, n.location])),
-		nodes.filter(n => n.error).map(n => note(`Could not ask ${n.node_name}: ${n.error}`)));
+			nodes.map(n => [nodeButton(n.node_name), badge(statusOf(n)), stateOf(n), duration(n.lag_seconds), number(n.lag_transactions),
+				number(n.written_per_second), number(n.applied_per_second), bytes(n.log_bytes), roleOf(n), n.location])));
+}
+
+// Return the links of a node. If it has not answered, those that lead to it are known.
+function linksDraw(node, nodes) {
+	const links = node.links ?? nodes.flatMap(other => (other.links ?? [])
+		.filter(link => link.node_name === node.node_name).map(link => ({...link, node_name: other.node_name})));
+
+	return table([node.links ? 'Link to' : 'Link from', 'State', 'Round trip'], links.sort((a, b) => a.connected - b.connected).map(link =>
+		[link.node_name, html('span', {class: link.connected ? 'OK' : 'WARNING'}, link.connected ? 'connected' : 'not connected'),
+			link.connected ? duration(link.rtt_seconds) : null]));
+}
+
+// Fill the dialog about one node.
+function detailsShow({nodes, findings}, name) {
+	const node = nodes.find(n => n.node_name === name);
+
+	if (!node)
+		return part('dialog').close();
+	const facts = {
+		Role: roleOf(node),
+		Location: node.location,
+		Version: node.version && `replp2p ${node.version}, PostgreSQL ${node.server_version}`,
+		Disk: node.disk,
+		Connections: node.max_connections && `${node.connections} of ${node.max_connections}`,
+		Lag: duration(node.lag_seconds),
+		'Transactions behind': number(node.lag_transactions),
+		'Written/s': number(node.written_per_second),
+		'Applied/s': number(node.applied_per_second),
+		'No answer': node.error,
+	};
+
+	show('subject', `${name} `, badge(statusOf(node)), html('span', {class: 'faint'}, stateOf(node)));
+	show('details', findings.filter(f => f.node_name === name).map(f => findingDraw(f, [])),
+		html('dl', {}, Object.entries(facts).filter(([, value]) => value).map(([title, value]) => [html('dt', {}, title), html('dd', {}, value)])),
+		node.hubs && !node.links ? note(`The console does not connect to spokes. For more, run "replp2p serve" on ${name}.`) : [],
+		linksDraw(node, nodes));
 }
 
 // Several nodes find the same conflict, so a sum would count it several times.
@@ -252,8 +359,8 @@ function conflictsShow(nodes) {
 	const tables = groupBy(nodes.flatMap(node => node.table_conflicts ?? []), 'relation')
 		.map(([name, counts]) => [name ?? 'other tables', Math.max(...counts.map(c => c.count))]);
 
-	show('conflicts', table(['Table', 'Most on one node'],
-		tables.sort((a, b) => b[1] - a[1]).map(([name, count]) => [name, number(count)]), 'There are no conflicts.'));
+	cardShow('conflicts', table(['Table', 'Most on one node'],
+		tables.sort((a, b) => b[1] - a[1]).map(([name, count]) => [name, number(count)])));
 }
 
 // Return the row that was kept above the row that was lost. Values that differ are bold.
@@ -265,7 +372,7 @@ function conflictDraw(conflict) {
 	return html('article', {},
 		html('p', {}, html('span', {class: 'faint'}, moment(conflict.detected_at)), ' ', html('b', {}, conflict.relation), ` ${conflict.key ?? ''}: `,
 			[conflict.conflict_type, conflict.resolution, conflict.message].filter(Boolean).join(', ')),
-		table(['', ...columns.map(c => c.name)], rows.filter(Boolean), ''));
+		table(['', ...columns.map(c => c.name)], rows.filter(Boolean)));
 }
 
 function progressShow(nodes) {
@@ -279,21 +386,19 @@ function progressShow(nodes) {
 		html('progress', {}),
 		note(`${number(repair.rows_written)} rows written, ${bytes(repair.bytes_received)} received`)));
 
-	show('progress', joins.length + repairs.length ? [joins, repairs] : note('None is running.'));
+	cardShow('progress', joins, repairs);
 }
 
 function placementsShow(placements) {
 	const replica = p => p.state === 'active' ? p.node_name : `${p.node_name} (${p.state})`;
 
-	show('placements', table(['Table', 'Nodes'],
-		groupBy(placements, 'relation').map(([name, replicas]) => [name, replicas.map(replica).join(', ')]),
-		'All tables are on all nodes.'));
+	cardShow('placements', table(['Table', 'Nodes'],
+		groupBy(placements, 'relation').map(([name, replicas]) => [name, replicas.map(replica).join(', ')])));
 }
 
 function feedsShow(feeds) {
-	part('feeds').parentNode.hidden = feeds.length === 0;
-	show('feeds', table(['Partner', 'Direction', 'Table', 'State', 'Lag', 'Node', 'Error'],
-		feeds.map(f => [html('b', {}, f.partner), f.direction, f.relation, f.state, duration(f.lag_seconds), f.node_name, f.error_message]), ''));
+	cardShow('feeds', table(['Partner', 'Direction', 'Table', 'State', 'Lag', 'Node', 'Error'],
+		feeds.map(f => [html('b', {}, f.partner), f.direction, f.relation, f.state, duration(f.lag_seconds), f.node_name, f.error_message])));
 }
 
 //
@@ -308,6 +413,8 @@ async function get(path) {
 }
 
 let history = [];
+let group;
+let selected; // the name of the node in the dialog
 
 // Add a summary to the history. After a pause, such as that of a hidden tab, the server has the missing points.
 async function historyExtend({time, nodes}) {
@@ -321,16 +428,19 @@ async function historyExtend({time, nodes}) {
 
 async function update() {
 	try {
-		const group = await get('status');
-		const events = group.events ?? [];
-
+		group = await get('status');
 		await historyExtend(group);
-		pictureShow(group.nodes);
-		chartShow('lag', history, events, {field: 'lag_seconds', format: duration, least: 0.1});
-		chartShow('throughput', history, events, {field: 'written_per_second', format: number, least: 10});
-		findingsShow(group);
-		eventsShow(events);
+		const charts = {history, events: group.events ?? [], named: namedFind(history)};
+
+		headlineShow(group);
 		nodesShow(group.nodes);
+		if (part('dialog').open)
+			detailsShow(group, selected);
+		cardShow('findings', group.findings.map(f => findingDraw(f, [nodeButton(f.node_name), ': '])));
+		pictureShow(group.nodes);
+		chartShow('lag', charts, {field: 'lag_seconds', units: TIME_UNITS, least: 0.1});
+		chartShow('throughput', charts, {field: 'written_per_second', units: {'': 1}, least: 10});
+		eventsShow(charts.events);
 		conflictsShow(group.nodes);
 		progressShow(group.nodes);
 		placementsShow(group.placements);
@@ -340,6 +450,8 @@ async function update() {
 	} catch (error) {
 		document.title = 'UNKNOWN · replp2p';
 		show('verdict', badge('UNKNOWN'));
+		show('redundancy');
+		part('dialog').close();
 		show('failure', `This page is out of date: ${error.message}`);
 		part('failure').hidden = false;
 	}
@@ -349,15 +461,25 @@ async function update() {
 // Each of these requests is a query on the node, so they are rare.
 async function rowsUpdate() {
 	try {
-		if (!document.hidden) {
-			const conflicts = await get('conflicts');
-			show('rows', conflicts.length ? conflicts.map(conflictDraw) : note('There are none in the tables that the chosen role may read.'));
-		}
+		if (!document.hidden)
+			cardShow('rows', (await get('conflicts')).map(conflictDraw));
 	} catch (error) {
-		show('rows', note(`They are not shown: ${error.message}`));
+		cardShow('rows', part('conflicts').hasChildNodes() ? note(`They are not shown: ${error.message}`) : []);
 	}
 	setTimeout(rowsUpdate, ROWS_POLL_MS);
 }
+
+document.addEventListener('click', ({target}) => {
+	const name = target.closest('[data-node]')?.dataset.node;
+
+	if (target === part('dialog')) // its backdrop
+		part('dialog').close();
+	else if (name !== undefined && part('failure').hidden) {
+		selected = name;
+		part('dialog').showModal();
+		detailsShow(group, selected);
+	}
+});
 
 update();
 rowsUpdate();
