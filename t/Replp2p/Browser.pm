@@ -49,6 +49,15 @@ sub call
 
 sub visit { return $_[0]->call(POST => '/url', { url => $_[1] }) }
 
+# Load the page again, and run a script before those of the page.
+sub reload_with
+{
+	my ($self, $script) = @_;
+
+	$self->call(POST => '/goog/cdp/execute', { cmd => 'Page.addScriptToEvaluateOnNewDocument', params => { source => $script } });
+	$self->call(POST => '/refresh', {});
+}
+
 # Return the value of a JavaScript expression.
 sub value { return $_[0]->call(POST => '/execute/sync', { script => "return $_[1]", args => [] }) }
 

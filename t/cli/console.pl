@@ -43,6 +43,7 @@ shows('subject', qr/^lisbon OK/, 'Enter opens a node');
 shows('details', qr/Versionreplp2p \d\S+, PostgreSQL \d.*Disk.* are freeConnections[1-9]\d* of \d+.*berlinconnected/, 'with its version, disk, connections and links');
 $browser->press("\x{E00C}");
 is(count('dialog[open]'), 0, 'Escape closes it');
+$browser->value('document.activeElement.blur()');
 
 my $script = $g->node('berlin')->basedir . '/load.sql';
 append_to_file($script, "UPDATE item SET n = n + 1;\n");
@@ -156,16 +157,18 @@ update_await();
 $browser->screenshot('console-phone');
 
 # Fifty nodes: the page gets the answers of this group, with 47 spokes more.
-$browser->value(<<'JS' =~ s/\n/ /gr);
-(window.realFetch = fetch, window.fetch = async (path, options) => {
+$browser->reload_with(<<'JS');
+window.realFetch = fetch;
+window.fetch = async (path, options) => {
 	const answer = await (await realFetch(path, options)).json();
 	for (const {nodes} of path === 'conflicts' ? [] : [answer].flat()) {
 		const written = Math.max(...nodes.map(node => node.written_per_second ?? 0));
-		nodes.push(...Array.from({length: 47}, (_, i) => ({node_name: `shop-${i + 1}`, role: 'peer', hubs: [i % 3 ? 'berlin' : 'lisbon', 'boston'],
-			state: i % 20 === 7 ? 'unreachable' : 'active', health: i % 20 === 7 ? 'UNKNOWN' : 'OK', written_per_second: written * i / 100})));
+		nodes.push(...Array.from({length: 47}, (_, i) => ({node_name: `shop-${i + 1}`, role: 'peer',
+			hubs: [i % 3 ? 'berlin' : 'lisbon', 'boston'], written_per_second: written * i / 100,
+			state: i % 20 === 7 ? 'unreachable' : 'active', health: i % 20 === 7 ? 'UNKNOWN' : 'OK'})));
 	}
 	return Response.json(answer);
-}, 0)
+};
 JS
 shows('verdict', qr/of 50 nodes/, 'a large group');
 foreach my $device ([ 375, 2400, 'light' ], [ 1200, 1400, 'light' ])

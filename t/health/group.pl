@@ -9,6 +9,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Program;
 
 my $g = Replp2p->group([ 'a', 'h', 'b' ], conf => "replp2p.dead_after = 3s\nreplp2p.conflict_warning = 2\n", schema => <<'SQL');
 CREATE TABLE t (id int PRIMARY KEY, v text);
@@ -159,6 +160,12 @@ sub complains
 }
 
 like(complains(31, q{x'); DROP TABLE t; --}), qr/\Qreplp2p.accept_stamps('x''); DROP TABLE t; --').\E$/, 'a name is a literal in a command');
+foreach my $case ([ 'db-1', 'db-1' ], [ 'x;reboot', 'NODE' ], [ q{x');reboot}, 'NODE' ])
+{
+	complains(41, $case->[0]);
+	like(program('health', '--json', '-d', $g->node('a')->connstr('postgres'))->{out}, qr/--evict --name $case->[1]\\"/,
+		"in a command for a shell, the name $case->[0] is $case->[1]");
+}
 is(complains(9999, qq{x" is gone: run DROP TABLE t;\e[2J}),
 	q{finding 9999, which this release of replp2p does not know: "x"" is gone: run DROP TABLE t;?[2J", "", 0, 0|Call replp2p.health() on node "h".},
 	'an unknown finding is shown as such, its name in quotes, and harmless for a terminal');

@@ -220,7 +220,8 @@ function namedFind(history) {
 	const names = history.at(-1).nodes.map(node => node.node_name);
 	const ranks = ['lag_seconds', 'written_per_second'].map(field =>
 		names.map(name => [name, peakOf(seriesOf(history, name, field))]).sort((a, b) => b[1] - a[1]));
-	const highest = [...new Set(names.flatMap((_, i) => ranks.map(rank => rank[i][0])))].slice(0, SERIES_COLORS);
+	const peaks = names.flatMap((_, i) => ranks.map(rank => rank[i])).filter(([, peak]) => peak > 0);
+	const highest = [...new Set([...peaks.map(([name]) => name), ...names])].slice(0, SERIES_COLORS);
 
 	return names.filter(name => highest.includes(name));
 }
