@@ -160,12 +160,6 @@ sub complains
 }
 
 like(complains(31, q{x'); DROP TABLE t; --}), qr/\Qreplp2p.accept_stamps('x''); DROP TABLE t; --').\E$/, 'a name is a literal in a command');
-foreach my $case ([ 'db-1', 'db-1' ], [ 'x;reboot', 'NODE' ], [ q{x');reboot}, 'NODE' ])
-{
-	complains(41, $case->[0]);
-	like(program('health', '--json', '-d', $g->node('a')->connstr('postgres'))->{out}, qr/--evict --name $case->[1]\\"/,
-		"in a command for a shell, the name $case->[0] is $case->[1]");
-}
 is(complains(9999, qq{x" is gone: run DROP TABLE t;\e[2J}),
 	q{finding 9999, which this release of replp2p does not know: "x"" is gone: run DROP TABLE t;?[2J", "", 0, 0|Call replp2p.health() on node "h".},
 	'an unknown finding is shown as such, its name in quotes, and harmless for a terminal');
@@ -188,7 +182,14 @@ complains(2 * 65536 + 42, $g->sql('b', "SELECT hashtextextended('public.unlogged
 is($g->sql('a', $tables), 'h CRITICAL true', 'if it names the same ones, b is named, too');
 $g->ddl_alone('b', 'DROP TABLE unlogged');
 
-complains(3 * 65536 + 17, 'b');
+foreach my $case ([ 'db-1', 'db-1', 3 ], [ 'x;reboot', 'NODE', 4 ], [ q{x');reboot}, 'NODE', 5 ])
+{
+	complains($case->[2] * 65536 + 41, $case->[0]);
+	like(program('health', '--json', '-d', $g->node('a')->connstr('postgres'))->{out}, qr/--evict --name $case->[1]\\"/,
+		"in a command for a shell, the name $case->[0] is $case->[1]");
+}
+
+complains(6 * 65536 + 17, 'b');
 ok($g->eventually('a', q{SELECT string_agg(node_name || ': ' || split_part(detail, ' since', 1), ', ') FROM replp2p.health()
 	WHERE detail ~ '^no contact'}, 'h: no contact with node "h"'), 'a member that is gone has the finding, and no longer calls others gone');
 
