@@ -1,4 +1,7 @@
-{{- /* A new configuration ends the sessions of clients. So it names nodes in tens, also some that do not exist. */}}
+{{- /*
+contrib/container/haproxy.cfg explains the checks and the filter. A new configuration ends the sessions
+of clients. So this one names nodes in tens, also some that do not exist.
+*/}}
 {{- define "replp2p.haproxy" -}}
 global
 	maxconn 2000
@@ -15,11 +18,13 @@ defaults
 	timeout check 2s
 	timeout client 1d
 	timeout server 1d
-	default-server check port 8432 inter 500ms rise 1 fall 2
+	default-server check port 8432 inter 1s fastinter 500ms downinter 500ms rise 1 fall 2
+	default-server on-marked-down shutdown-sessions
 	default-server resolvers cluster resolve-prefer ipv4 init-addr none
 
 listen writes
 	bind :5432
+	filter trace quiet
 	# without a leader, clients of one node have no conflicts
 	balance first
 	option httpchk GET {{ ternary "/leader" "/writable" .Values.leader }}
