@@ -238,7 +238,7 @@ sub pod_start
 sub http_get { return run(qw(curl --silent --insecure --noproxy * --max-time 20), @_) }
 
 pod_start(REPLP2P_NAME => 'unknown');
-wait_until('x decides', sub { logs($X) =~ /REPLP2P_HOST|is a member$/m });
+wait_until('x decides', sub { logs($X) =~ /REPLP2P_HOST|node \w+ is a member$/m });
 like(logs($X), qr/waiting until this node's host name "unknown.db" resolves/, 'a node says that its host name does not resolve');
 removed($X);
 
@@ -253,7 +253,7 @@ wait_until('x answers load balancers without TLS', sub { http_get('http://' . ad
 $id = id_of($X);
 removed($X);
 healthy_await(pod_start());
-wait_until('x decides', sub { logs($X) =~ /joining again|is a member$/m });
+wait_until('x decides', sub { logs($X) =~ /joining again|node \w+ is a member$/m });
 is(id_of($X), $id, 'it is the same node after another mount');
 
 #
@@ -269,7 +269,7 @@ removed($X);
 healthy_await(start('y', REPLP2P_SEEDS => 'y', REPLP2P_LEADER => 'off'));
 pod_start(REPLP2P_SEEDS => 'y.db,z.db');
 wait_until('x decides', sub { logs($X) =~ /joining again|y.db: it is in another group/ });
-unlike(logs($X), qr/joining again|is a member$/m, 'it does not join another group');
+unlike(logs($X), qr/joining again|node \w+ is a member$/m, 'it does not join another group');
 lost("${PREFIX}_y");
 
 removed($X);
@@ -285,7 +285,7 @@ wait_until('x writes alone', sub { sql($X, "SET default_transaction_read_only = 
 removed($X);
 podman('exec', $A, qw(replp2p remove -U admin -d app --evict --yes --name x));
 pod_start();
-wait_until('x is back', sub { logs($X) =~ /was evicted: joining again.*is a member$/ms });
+wait_until('x is back', sub { logs($X) =~ /was evicted: joining again.*node \w+ is a member$/ms });
 healthy_await($X);
 is(members_of($A), 'a,b,c,x', 'a node that was evicted while it was off joins again');
 wait_until('a has the write that only x had', sub { sql($A, 'TABLE cart') eq '1' });
