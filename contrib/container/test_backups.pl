@@ -193,6 +193,8 @@ backups_await($X, 1);
 my ($own) = grep { $_ ne $stanza } stanzas('a');
 ok($own, 'the restored node has a stanza of its own');
 archive($X);
+sql($X, 'DROP TABLE placed');
+wait_until('y needs no replica of x', sub { sql($Y, "SELECT to_regclass('placed')") eq '' });
 lost($X);
 start('x', @new, REPLP2P_NAME => 'a', REPLP2P_HOST => 'x', REPLP2P_REPLACE => 'on', REPLP2P_RESTORE_FROM => 'a', REPLP2P_BACKUP_INTERVAL => '');
 healthy_await($X);
