@@ -27,8 +27,6 @@
 #include "support/attempt.h"
 #include "support/pinned_settings.h"
 
-/* A round gives way to a command that has locked a table, and the partner tries again. */
-#define LOCK_TIMEOUT "5s"
 /* A receiver can drop a single answer, for example if a table was altered meanwhile. */
 #define STUCK_REPEATS 2
 
@@ -157,7 +155,7 @@ rp_feed(PG_FUNCTION_ARGS)
 			(P2pBlock) {(const uint8 *) VARDATA_ANY(message), VARSIZE_ANY_EXHDR(message)};
 	rp_setting_override("client_min_messages", "error");
 	rp_setting_override("exit_on_error", "off"); /* an ERROR would reach the partner as FATAL */
-	rp_setting_override("lock_timeout", LOCK_TIMEOUT);
+	rp_setting_override("lock_timeout", RP_FEED_LOCK_TIMEOUT);
 	/* each role can read how many rows a scan has met, and could so find the keys of others */
 	(void) set_config_option("track_counts", "off", PGC_SUSET, PGC_S_SESSION, GUC_ACTION_SAVE, true,
 							 0, false);

@@ -16,8 +16,12 @@
 /* An ERROR with this code becomes the refusal ELSEWHERE. */
 #define RP_FEED_ELSEWHERE ERRCODE_CANNOT_CONNECT_NOW
 
-/* A round looks for a deadlock sooner than a client, so that the round is the one that fails. */
+/*
+ * In a deadlock with a client, the round must be the one that fails. A client looks for a deadlock
+ * after a second. A round that waits later looks sooner, and one that has waited first gives up.
+ */
 #define RP_FEED_DEADLOCK_TIMEOUT "50ms"
+#define RP_FEED_LOCK_TIMEOUT "400ms"
 
 /* Append `value` to a StringInfo, with one of the functions p2p_put_*(). */
 #define RP_WIRE_PUT(out, put, value) \

@@ -33,8 +33,6 @@
 #define PLAN_US (USECS_PER_SEC / 2)
 /* It starts before the commit of add_partner(), so it stays for a while without partners. */
 #define LINGER_US (10 * USECS_PER_SEC)
-/* A round that waits for a client holds up the rounds of other partners. */
-#define LOCK_TIMEOUT "1s"
 
 typedef struct FeedWorker
 {
@@ -182,7 +180,7 @@ rp_feed_main(Datum dboid)
 	MemoryContextSwitchTo(TopMemoryContext);
 	rp_owners_limit();
 	rp_leader_serve_helper();
-	SetConfigOption("lock_timeout", LOCK_TIMEOUT, PGC_SUSET, PGC_S_OVERRIDE);
+	SetConfigOption("lock_timeout", RP_FEED_LOCK_TIMEOUT, PGC_SUSET, PGC_S_OVERRIDE);
 	SetConfigOption("deadlock_timeout", RP_FEED_DEADLOCK_TIMEOUT, PGC_SUSET, PGC_S_OVERRIDE);
 	/* capture reads only what is flushed */
 	SetConfigOption("synchronous_commit", "local", PGC_SUSET, PGC_S_OVERRIDE);
