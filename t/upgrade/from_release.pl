@@ -1,4 +1,6 @@
 # A group that runs the last release is updated to these sources, one node after the other, while clients write.
+# The clients change counters and rows with large values. Old and new nodes change the schema, and one member is
+# off until all others are updated.
 #
 # This shows that the formats of that release are frozen: its messages, change logs, files and records in the WAL.
 # "make check-update" builds the release. rolling_update.pl tests the rules for later protocol versions.
@@ -15,26 +17,95 @@ use Replp2p::Ledger;
 plan skip_all => 'there is no release to begin with: see "make check-update"' unless $ENV{RP_RELEASE_BIN};
 
 my $release = dirname($ENV{RP_RELEASE_BIN});
+
+# Each write to the ledger adds 1 to a counter. Some change a document: its large value, or only another column.
 my $SCHEMA = Replp2p::Ledger->schema . <<'SQL';
-CREATE TABLE t (id int PRIMARY KEY, mail text UNIQUE, hits int NOT NULL DEFAULT 0, note text);
+CREATE TABLE t (id int PRIMARY KEY, mail text UNIQUE, hits int NOT NULL DEFAULT 0);
 CREATE TABLE bag (v int);
-INSERT INTO t SELECT i, 'm' || i FROM generate_series(1, 20) i;
+CREATE TABLE document (id int PRIMARY KEY, edits int NOT NULL DEFAULT 0, body text, body_md5 text);
+CREATE TABLE profile (id int PRIMARY KEY, name text);
+CREATE FUNCTION large_text() RETURNS text RETURN (SELECT string_agg(md5(random()::text), '') FROM generate_series(1, 1000));
+CREATE FUNCTION application() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+	chosen int := 1 + floor(random() * 100);
+	new_body text;
+BEGIN
+	UPDATE t SET hits = hits + 1 WHERE id = chosen;
+	INSERT INTO bag VALUES (chosen);
+	IF chosen <= 2 THEN
+		UPDATE document SET edits = edits + 1 WHERE id = chosen;
+	ELSIF chosen = 3 THEN
+		new_body := large_text();
+		UPDATE document SET body = new_body, body_md5 = md5(new_body) WHERE id = 1;
+	END IF;
+	RETURN NULL;
+END $$;
+CREATE TRIGGER application AFTER INSERT ON ledger FOR EACH ROW EXECUTE FUNCTION application();
+INSERT INTO t SELECT i, 'm' || i FROM generate_series(1, 100) i;
+INSERT INTO document (id, body) VALUES (1, large_text()), (2, large_text());
+UPDATE document SET body_md5 = md5(body);
 SQL
 my $HISTORY = q{SELECT event_key FROM replp2p.events WHERE event IN ('created', 'joined')};
+my $BY_COLUMN = q{SELECT replp2p.set_conflict_handler('profile', 'by_column')};
+
+# Five members keep a majority while one is off and another one is updated.
+sub group_of_release
+{
+	my ($conf) = @_;
+
+	# on a busy machine, a schema change waits long for the rows before it
+	$conf .= "replp2p.ddl_lock_timeout = ${PostgreSQL::Test::Utils::timeout_default}s\n";
+	my $g = Replp2p->group([qw(a b c d late)], install_path => $release, schema => $SCHEMA, conf => $conf);
+
+	$g->ddl(q{SELECT replp2p.set_column_merge('t', 'hits', 'counter')});
+	$g->eventually('a', "SELECT count(*) = 5 FROM ($HISTORY) h");
+	return ($g, $g->sql('a', $HISTORY));
+}
+
+sub has_leader { return $_[0]->sql($_[1], 'SELECT term FROM replp2p.stat_members WHERE self') }
+
+# The helpers of the group then leave this node out.
+sub switch_off
+{
+	my ($g, $name, $mode) = @_;
+
+	$g->node($name)->stop($mode);
+	@{ $g->{names} } = grep { $_ ne $name } $g->names;
+}
+
+# Start a node with the release, or without a path, with these sources.
+sub switch_on
+{
+	my ($g, $name, $install_path) = @_;
+
+	$g->install($name, $install_path);
+	$g->up($name);
+	@{ $g->{names} } = sort $g->names, $name;
+}
+
+# Wait until the running nodes follow one leader, and return its name.
+sub followed_leader
+{
+	my ($g) = @_;
+	my $leader = leader_await($g, $g->names);
+
+	$g->eventually($_, "SELECT leader AND replp2p.is_ready() FROM replp2p.stat_members WHERE node_name = '$leader'")
+	  or die leader_report($g) foreach $g->names;
+	return $leader;
+}
 
 # Stop a node, let it miss a schema change, and start it with these sources.
 sub update
 {
 	my ($g, $name, $mode) = @_;
-	my ($other) = grep { $_ ne $name } $g->names;
 
-	$g->node($name)->stop($mode);
-	$other = leader_await($g, grep { $_ ne $name } $g->names) if $g->sql($other, 'SELECT term FROM replp2p.stat_members WHERE self');
+	switch_off($g, $name, $mode);
+	my ($other) = $g->names;
+	$other = followed_leader($g) if has_leader($g, $other);
 	$g->sql($other, "ALTER TABLE t ADD missed_by_$name int DEFAULT 7");
-	$g->install($name, undef);
-	$g->up($name);
+	switch_on($g, $name);
 	return_to_release($g, $name, $other) if $name eq 'b';
-	$g->sql($name, 'SET replp2p.replicate_ddl = off; ALTER EXTENSION replp2p UPDATE');
+	$g->sql($name, 'ALTER EXTENSION replp2p UPDATE');
 }
 
 # Until ALTER EXTENSION, a node can return to the release. First let it write its votes in today's format.
@@ -48,7 +119,7 @@ sub return_to_release
 	$g->sql($other, "COMMENT ON TABLE t IS '$name votes'");
 	if ($has_leader)
 	{
-		all_follow($g);
+		followed_leader($g);
 		leader_set($g, $name);
 		$g->sql($name, "COMMENT ON TABLE t IS '$name leads'");
 	}
@@ -63,78 +134,107 @@ sub return_to_release
 	{
 		$g->install($name, $install_path);
 		$g->up($name);
-		all_follow($g) if $has_leader;
-		$g->sql($has_leader ? leader_await($g, $g->names) : $name, 'COMMENT ON TABLE t IS NULL');
+		$g->sql($has_leader ? followed_leader($g) : $name, 'COMMENT ON TABLE t IS NULL');
 	}
 }
 
-sub is_sound
+sub features_wait_for_late
 {
-	my ($g, $history) = @_;
+	my ($g, $name) = @_;
+	my $spoke = $g->dsn_of($name) . ' hubs=b';
 
 	$g->sync;
-	$g->same($_, "$_ is equal") foreach qw(t bag ledger);
+	like(refusal($g, $name, $_->[1]), qr/are updated: late\./, "$_->[0] names the member that is not updated")
+	  foreach [ by_column => $BY_COLUMN ], [ 'a feed' => q{SELECT replp2p.add_partner('shop', role => 'pg_monitor')} ],
+	  [ 'a spoke' => "SELECT replp2p.set_node_dsn('$name', '$spoke')" ];
+	is($g->log_version($name, $name), 1, 'the group still writes the old format');
+}
+
+# Let the clients write in the new format, stop them, and compare.
+sub is_sound
+{
+	my ($g, $writer, $ledger, $history) = @_;
+
+	ok($g->wait_until(sub { $g->log_version('late', $writer) == 2 }), 'the group changes to the new format');
+	$g->sql($writer, $BY_COLUMN);
+	ok($ledger->advances, 'clients write after that') foreach 1 .. 3;
+	$ledger->stop;
+	$g->sql($writer, 'UPDATE document SET edits = edits + 1');
+	$ledger->kept($g, 'after the update');
+	$g->same($_, "$_ is equal") foreach qw(t bag document ledger);
+	is($g->sql('late', 'SELECT sum(hits) - (SELECT count(*) FROM ledger) FROM t'), 0, 'the counters have each increment once');
+	is($g->sql('late', 'SELECT count(*) FROM document WHERE md5(body) = body_md5'), 2, 'the large values belong to their rows');
 	is($g->sql('a', 'SELECT count(*) FROM replp2p.verify()'), 0, 'verify() finds no difference');
-	is($g->sql('a', "$HISTORY LIMIT 3"), $history, 'the history of events is kept');
+	is($g->sql('a', "$HISTORY LIMIT 5"), $history, 'the history of events is kept');
 	ok($g->eventually('a', q{SELECT count(*) = 0 FROM replp2p.health() WHERE status = 'CRITICAL' OR check_name = 'versions' AND status <> 'OK'}),
 		'health() finds nothing to do');
 	unlike($g->node($_)->log_text, qr/is damaged|malformed|refused a batch/, "$_ has read all that the release wrote") foreach $g->names;
 }
 
 cases([],
-	'Without a leader, while all nodes write the same rows' => sub {
-		my $g = Replp2p->group([qw(a b c)], install_path => $release, schema => $SCHEMA);
-		my $script = "$PostgreSQL::Test::Utils::tmp_check/write.sql";
+	'Without a leader, while three nodes write the same rows' => sub {
+		my ($g, $history) = group_of_release();
 
-		append_to_file($script, <<~'SQL');
-			\set id random(1, 20)
-			UPDATE t SET hits = hits + 1, note = repeat(md5(random()::text), 300) WHERE id = :id;
-			INSERT INTO bag VALUES (:id);
-			INSERT INTO ledger DEFAULT VALUES;
-			SQL
-		$g->sql('a', q{SELECT replp2p.set_column_merge('t', 'hits', 'counter')});
+		$g->write_at_once(a => q{INSERT INTO t VALUES (101, 'twice')}, b => q{INSERT INTO t VALUES (102, 'twice')});
 		$g->sync;
-		$g->write_at_once(a => q{INSERT INTO t VALUES (21, 'twice')}, b => q{INSERT INTO t VALUES (22, 'twice')});
-		$g->sync;
-		$g->eventually('a', "SELECT count(*) = 3 FROM ($HISTORY) h");
-		my $history = $g->sql('a', $HISTORY);
+		my $ledger = Replp2p::Ledger->start(map { $_ => $g->node($_)->connstr('postgres') } qw(a b c));
+		$ledger->advances;
 
-		foreach my $step ([ c => 'fast' ], [ a => 'immediate' ], [ b => 'fast' ])
+		# this write reaches the others only after their update
+		$g->set('late', 'replp2p.unreachable_peers', 'a,b,c,d');
+		isolate($g, 'late');
+		$g->sql('late', 'INSERT INTO ledger DEFAULT VALUES; UPDATE document SET edits = -1');
+		switch_off($g, 'late', 'fast');
+		isolate($g);
+
+		update($g, 'c', 'fast');
+		$g->sql('c', 'ALTER TABLE document ALTER edits TYPE bigint');    # a new node rewrites a table beside old writers
+		$g->sync;
+		$g->add_cluster('new');
+		$g->join('new', 'b');    # through a node with the release
+		$g->turn_is_free($_) foreach $g->names;    # a must not crash in the turn that makes it a voter
+		$g->sql('b', 'ALTER TABLE document ALTER edits TYPE numeric');    # and an old node beside new writers
+		foreach my $step ([ a => 'immediate' ], [ b => 'fast' ], [ d => 'fast' ])
 		{
-			my ($name, $mode) = @$step;
-			my @writers = map { $g->load($_, $script, 30) } grep { $_ ne $name } $g->names;
-
-			update($g, $name, $mode);
-			ok($g->halt(@writers), "the others write while $name is updated");
-			$g->sync;
-			next unless $name eq 'c';
-			$g->add_cluster('d');
-			$g->join('d', 'b');    # through a node with the release
-			$g->turn_is_free($_) foreach $g->names;    # a must not crash in the turn that makes d a voter
+			update($g, @$step);
+			ok($ledger->advances, "all clients write after the update of $step->[0]");
 		}
+		features_wait_for_late($g, 'a');
+
+		switch_on($g, 'late', $release);
+		$g->set('late', 'replp2p.unreachable_peers', undef);
+		$g->sync;
+		update($g, 'late', 'fast');
 		is($g->sql($_, 'SELECT count(*) FROM replp2p.displaced'), 1, "$_ has the displaced row") foreach $g->names;
-		is_sound($g, $history);
+		is_sound($g, 'a', $ledger, $history);
 	},
 
 	'With a leader, which moves between the versions' => sub {
-		my $g = Replp2p->group([qw(a b c)], install_path => $release, conf => $LEADER_CONF, schema => $SCHEMA);
+		my ($g, $history) = group_of_release($LEADER_CONF);
 
 		leader_set($g, 'a');
 		all_follow($g);
-		$g->eventually('a', "SELECT count(*) = 3 FROM ($HISTORY) h");
-		my $history = $g->sql('a', $HISTORY);
 		my $ledger = Replp2p::Ledger->start(1 => all_hosts($g));
+		$ledger->advances;
+		switch_off($g, 'late', 'fast');
 
-		foreach my $step ([ a => 'immediate' ], [ b => 'fast' ], [ c => 'fast' ])
+		foreach my $step ([ a => 'immediate' ], [ b => 'fast' ], [ c => 'fast' ], [ d => 'fast' ])
 		{
+			my ($name) = @$step;
+
 			update($g, @$step);
-			all_follow($g);
-			leader_set($g, $step->[0]);
-			ok($ledger->advances, "clients write on $step->[0] after its update");
+			followed_leader($g);
+			leader_set($g, $name);
+			$g->sql('a', 'ALTER TABLE document ALTER edits TYPE bigint') if $name eq 'a';
+			ok($ledger->advances, "clients write on $name after its update");
 		}
-		$ledger->stop;
-		$ledger->kept($g, 'after the update');
-		is_sound($g, $history);
+		features_wait_for_late($g, 'd');
+
+		# this member gets the new release before it has caught up
+		switch_on($g, 'late');
+		$g->sql('late', 'ALTER EXTENSION replp2p UPDATE');
+		all_follow($g);
+		is_sound($g, 'd', $ledger, $history);
 	});
 
 done_testing();

@@ -78,7 +78,9 @@ rp_hubs_judge(RpNode *node, const char *name, const char *dsn, bool joins)
 	if (!p2p_dsn_split(dsn, &split) || !split.is_spoke)
 		return NULL;
 	if (rp_protocol_group(node) < P2P_PROTOCOL_SPOKES)
-		return "A group can have spokes only when all its members are updated to 0.2.0.";
+		return reason("Spokes need replp2p 0.2.0 on all members. "
+					  "These have not said that they are updated: ",
+					  rp_members_not_updated(node, P2P_PROTOCOL_SPOKES), ".");
 	LWLockAcquire(&node->lock, LW_SHARED);
 	strlcpy(sponsor, node->members[RP_SELF].name, sizeof(sponsor));
 	LWLockRelease(&node->lock);
