@@ -1,6 +1,6 @@
 # The documentation is correct:
 #   - Every SQL example of README.md and contrib/docs runs on two nodes. They are set up as
-#     README.md says, with its lines for postgresql.conf and pg_hba.conf, and its five steps.
+#     setup-in-sql.md says, with its lines for postgresql.conf and pg_hba.conf, and its five steps.
 #     Those of feeds.md need several groups, and run in feeds.pl.
 #   - The reference has every function, view, column and setting that exists, and no other.
 #     Each function has a heading and an example. These examples run in a second group.
@@ -24,7 +24,8 @@ use Replp2p::Ends;
 
 # In the order in which their examples run: the first page forms the group, and later pages may use
 # the tables of earlier ones.
-my @names = uniq('README.md',
+my $SETUP = 'contrib/docs/setup-in-sql.md';
+my @names = uniq($SETUP, 'README.md',
 	(map { "contrib/docs/$_.md" } qw(applications conflicts placement operations)),
 	glob('contrib/docs/*.md'));
 my %page = map { $_ => slurp_file($_) } @names;
@@ -64,10 +65,10 @@ is_deeply([ grep { $page{'contrib/docs/README.md'} !~ /\]\(\Q$_\E\)/ } grep { !/
 $ENV{PGPASSFILE} = PostgreSQL::Test::Utils::tempdir_short . '/pgpass';
 
 my %cluster;
-my $conf = join '', map { "$_\n" } $page{'README.md'} =~ /^    (\w+ = [^\n]*)$/mg;
-my ($hba) = $page{'README.md'} =~ /^    (host(?:ssl|nossl|) [^\n]*)$/m;
-like($conf, qr/shared_preload_libraries = 'replp2p'/, 'README has lines for postgresql.conf');
-ok($hba, 'README has a line for pg_hba.conf');
+my $conf = join '', map { "$_\n" } $page{$SETUP} =~ /^    (\w+ = [^\n]*)$/mg;
+my ($hba) = $page{$SETUP} =~ /^    (host(?:ssl|nossl|) [^\n]*)$/m;
+like($conf, qr/shared_preload_libraries = 'replp2p'/, 'the setup has lines for postgresql.conf');
+ok($hba, 'the setup has a line for pg_hba.conf');
 
 foreach my $name ('berlin', 'lisbon')
 {
@@ -89,7 +90,7 @@ my @places = (
 my %remembered;    # results of functions that later statements need
 
 my @last;          # examples after which there is no group of two any more
-foreach my $name (grep { !/reference|leader|feeds/ } @names)
+foreach my $name (grep { !/^README|reference|leader|feeds/ } @names)
 {
 	foreach my $example (examples($page{$name}))
 	{
@@ -100,6 +101,7 @@ foreach my $name (grep { !/reference|leader|feeds/ } @names)
 	}
 }
 is($cluster{lisbon}->safe_psql('app', 'SELECT name FROM guest'), 'Ana', 'a token brings the row');
+is_deeply([ grep { index($page{$SETUP}, $_) < 0 } map { @$_ } examples($page{'README.md'}) ], [], 'the SQL of README.md is part of the setup');
 
 # Run an example, each statement on its node.
 sub run_example
@@ -160,11 +162,11 @@ sub run_statements
 		# a schema change runs on one node, and the other one must be able to apply it
 		$own = sprintf("SELECT replp2p.wait_for_token('%s', '3 minutes')",
 			$cluster{berlin}->safe_psql('app', 'SELECT replp2p.current_token()'))
-		  if $at eq 'both' && $name eq 'lisbon' && $page ne 'README.md' && $text =~ /^(CREATE|ALTER TABLE) (?!ROLE|PUBLICATION|TABLE IF NOT EXISTS)/m;
+		  if $at eq 'both' && $name eq 'lisbon' && $page ne $SETUP && $text =~ /^(CREATE|ALTER TABLE) (?!ROLE|PUBLICATION|TABLE IF NOT EXISTS)/m;
 		my $status = $cluster{$name}->psql('app', $own, stdout => \$out, stderr => \$err, on_error_stop => 1);
-		# all others need the group that the examples of README.md form
+		# all others need the group that the setup forms
 		is($status, 0, "$page, on $name: " . $text =~ s/\n/ /gr)
-		  or ($page eq 'README.md' ? die $err : diag($err));
+		  or ($page eq $SETUP ? die $err : diag($err));
 		$remembered{$1} = (split /\n/, $out)[-1] if $statements[-1] =~ /replp2p\.(\w+)\(/;
 	}
 }
@@ -368,7 +370,7 @@ foreach my $name (sort keys %cluster)
 	$cluster{$name} = Replp2p->cluster("${name}_2", no_extension => 1, conf => "replp2p.dead_after = 2s\n");
 	$cluster{$name}->safe_psql('postgres', 'CREATE DATABASE app');
 }
-run_example('README.md', grep { $_->[0] =~ /^CREATE EXTENSION/ } examples($page{'README.md'}));
+run_example($SETUP, grep { $_->[0] =~ /^CREATE EXTENSION/ } examples($page{$SETUP}));
 run_statements('reference.md', 'berlin', @$_) foreach examples($reference =~ s/^#### .*?(?=^#)//msgr);
 
 # Run the examples of functions on a node.
