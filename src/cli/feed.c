@@ -151,8 +151,7 @@ static const char *
 role_command_choose(Session *via, const char *role)
 {
 	const char *is_ours =
-		sql_value(via, "SELECT rolname ~ " PARTNER_ROLE_PATTERN " FROM pg_roles WHERE rolname = $1",
-				  ARGS(role));
+		sql_value(via, "SELECT " PARTNER_ROLE_SQL " FROM pg_roles WHERE rolname = $1", ARGS(role));
 
 	return is_ours == NULL ? "CREATE ROLE" : is_ours[0] == 't' ? "ALTER ROLE" : NULL;
 }
@@ -234,7 +233,13 @@ partners_define(const MemberSession *members, Session *via, const char *dsn)
 	partner_add(node, options.argument, "dsn", dsn);
 	sql_change(via, "BEGIN", NO_ARGS);
 	if (command != NULL)
+	{
 		peer_role_command(via, command, role, password);
+		sql_change(via,
+				   psprintf("ALTER ROLE %s SET application_name = '" PARTNER_ROLE_MARK "'",
+							sql_value(via, "SELECT quote_ident($1)", ARGS(role))),
+				   NO_ARGS);
+	}
 	connect_grant(via, role);
 	partner_add(via, options.name, "role", role);
 	is_complete = password == NULL || password_spread(members, role, password);

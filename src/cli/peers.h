@@ -10,8 +10,13 @@
 #define PEER_ROLE "replp2p_peer"
 /* Tells uninstall that the program has created a role. */
 #define PEER_ROLE_COMMENT "created by replp2p for its peers"
-/* The names that the command feed gives to the roles of partners, as an SQL constant. */
-#define PARTNER_ROLE_PATTERN "'^replp2p_.+_at_.'"
+/*
+ * Tells feed and uninstall that the program has created the role of a partner. The program does so
+ * on one member only. A setting of the role reaches the other members, and a comment would not.
+ */
+#define PARTNER_ROLE_MARK "created by replp2p for a partner"
+/* Tests a row of pg_roles for that mark. */
+#define PARTNER_ROLE_SQL "('application_name=" PARTNER_ROLE_MARK "' = ANY (rolconfig)) IS TRUE"
 /* Lets a server connect by the dsn $1. Returns detail and hint if that fails. */
 #define PEER_DSN_FAULT_SQL \
 	"SELECT detail, hint FROM replp2p.preflight($1)" \

@@ -185,7 +185,7 @@ roles_drop(Session *database)
 		"  WHERE (classid, objid, refobjid) = ('pg_database'::regclass, " OWN_DATABASE ", r.oid))"
 		" FROM pg_roles r WHERE NOT rolsuper AND (rolname = '" PEER_ROLE "'"
 		"  OR shobj_description(oid, 'pg_authid') = '" PEER_ROLE_COMMENT "'"
-		"  OR rolname ~ " PARTNER_ROLE_PATTERN ")",
+		"  OR " PARTNER_ROLE_SQL ")",
 		NO_ARGS);
 
 	for (int i = 0; i < PQntuples(roles); i++)

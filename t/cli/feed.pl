@@ -19,7 +19,7 @@ my $shop = feed_group(['s'], $SCHEMA, home());
 sub dsn { return 'host=127.0.0.1 dbname=postgres port=' . ($hq->node($_[0]) // $shop->node($_[0]))->port }
 sub password_of { return $shop->sql($_[0], "SELECT replp2p.peer_password('$ROLE')") }
 sub traces { return $_[0]->sql($_[1], q{SELECT (SELECT count(*) FROM pg_seclabel), to_regnamespace('replp2p_feeds'),
-	(SELECT count(*) FROM pg_trigger WHERE tgname ~ 'replp2p'), (SELECT count(*) FROM pg_roles WHERE rolname ~ '_at_')}) }
+	(SELECT count(*) FROM pg_trigger WHERE tgname ~ 'replp2p'), (SELECT count(*) FROM pg_roles WHERE rolname = 'replp2p_shop_at_hq')}) }
 
 sub login_by
 {
@@ -89,8 +89,19 @@ is(password_of('t'), password_of('s'), 'on all members');
 unlink map { $shop->sql($_, q{CREATE TEMP TABLE h (h text); COPY h FROM PROGRAM 'echo $HOME'; TABLE h}) . '/.pgpass' } qw(s t);
 program_like(\@feed, 2, qr/lacks its password/, 'a group without the password must confirm that it takes the role');
 
-program_like([ 'uninstall', '--all', '-y', '-d', dsn('a') ], 0, qr/feeds of these partners will end.*: shop/, 'uninstall names the partners');
+program_like([ @feed, '--via', dsn('b') ], 2, qr/lacks its password/, 'another member knows that the program has created the role');
+
+my $LOOKALIKE = 'replp2p_jobs_at_night';
+my $lookalike = "SELECT rolpassword FROM pg_authid WHERE rolname = '$LOOKALIKE'";
+$hq->ddl("CREATE ROLE $LOOKALIKE LOGIN PASSWORD 'of the user'");
+my $verifier = $hq->sql('a', $lookalike) or die;
+program_like([ 'feed', 'night', '--name', 'jobs', '-y', '-d', dsn('s'), '--via', dsn('a') ], 0, qr/connects to partner "night"/,
+	'a partner can have a role of the user');
+is($hq->sql('a', $lookalike), $verifier, 'which keeps its password, although the program would choose the same name');
+
+program_like([ 'uninstall', '--all', '-y', '-d', dsn('a') ], 0, qr/feeds of these partners will end.*: .*shop/, 'uninstall names the partners');
 is(traces($hq, $_), '0||0|0', "$_ has no label, schema, trigger or role of feeds") foreach qw(a b);
+is($hq->sql($_, $lookalike), $verifier, "$_ keeps the role of the user") foreach qw(a b);
 is($hq->sql('a', 'INSERT INTO sale VALUES (2); ' . rows_query('sale')), '(1) (2)', 'received rows stay, and are writable');
 
 done_testing();
