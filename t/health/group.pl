@@ -71,15 +71,21 @@ $g->sql('b', q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait
 $client->{handle}->finish;
 
 #
-# Archiving fails, and works again.
+# Archiving hangs, which pg_stat_archiver does not count as a failure, and works again.
 #
 
-$g->node('b')->append_conf('postgresql.conf', "archive_mode = on\narchive_command = 'exit 1'");
+$g->node('b')->append_conf('postgresql.conf', "archive_mode = on\narchive_command = 'until test -e archive_works; do sleep 0.1; done'");
 $g->node('b')->restart;
-$g->sql('b', q{SELECT pg_create_restore_point('x'); SELECT pg_switch_wal()});
-hears('a', 'b', 'archive', q{status = 'WARNING' AND detail ~ 'WAL file "[0-9A-F]{24}"' AND hint ~ 'Do not remove'}, 'a knows that b cannot archive');
-$g->set('b', 'archive_command', 'exit 0');
-hears_nothing('a', 'archive', 'a failure counts only while its file waits');
+my $wal_file = $g->sql('b', q{SELECT pg_walfile_name(pg_create_restore_point('x'))});
+my $ready = $g->node('b')->data_dir . "/pg_wal/archive_status/$wal_file.ready";
+$g->sql('b', 'SELECT pg_switch_wal()');
+$g->wait_until(sub { -e $ready }) or die "$ready is missing";
+is($g->sql('b', q{SELECT status FROM replp2p.health() WHERE check_name = 'archive'}), 'OK', 'a WAL file may wait for a moment');
+utime(time - 3600, time - 3600, $ready) or die "$ready: $!";
+hears('a', 'b', 'archive', qq{status = 'WARNING' AND detail ~ 'WAL file "$wal_file"' AND hint ~ 'Do not remove' AND since < now() - interval '50 min'},
+	'a knows that b has not archived it for an hour');
+append_to_file($g->node('b')->data_dir . '/archive_works', '');
+hears_nothing('a', 'archive', 'an archived file does not count');
 
 #
 # A capture worker that does nothing.

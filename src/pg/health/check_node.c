@@ -4,11 +4,13 @@
  */
 #include "postgres.h"
 
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "access/xlog.h"
-#include "access/xlogarchive.h"
-#include "pgstat.h"
+#include "access/xlog_internal.h"
+#include "miscadmin.h"
+#include "storage/fd.h"
 #include "utils/timestamp.h"
 
 #include "health/checks.h"
@@ -43,6 +45,11 @@
 /* Time until the disk is full from which that is reported. */
 #define FULL_WARNING_US (7 * USECS_PER_DAY)
 #define FULL_CRITICAL_US USECS_PER_DAY
+
+/* The server creates a file NAME.ready here when a WAL file can be archived. */
+#define ARCHIVE_STATUS XLOGDIR "/archive_status"
+/* Age from which such a file is reported. After a failure, the archiver can pause for a minute. */
+#define ARCHIVE_LATE_US (5 * USECS_PER_MINUTE)
 
 /* Age from which a transaction is reported as the reason why a node does not leave. */
 #define LONG_WRITER_US USECS_PER_SEC
@@ -296,16 +303,43 @@ rp_check_log_size(RpHealthRun *run)
 			 facts);
 }
 
-/* Does archiving fail? The statistics keep the last failure after a retry has succeeded. */
+/*
+ * Does a WAL file wait too long for the archiver? pg_stat_archiver cannot tell: it counts no
+ * failure if the command is empty, is not found, is killed, or hangs.
+ */
 void
 rp_check_archive(RpHealthRun *run)
 {
-	const char *file = pgstat_fetch_stat_archiver()->last_failed_wal;
+	RpFacts oldest = {.since = GetCurrentTimestamp() - ARCHIVE_LATE_US};
+	const struct dirent *entry;
+	DIR *directory;
 
 	if (!XLogArchivingActive())
+	{
 		run->fine = "archive_mode is off";
-	else if (file[0] != '\0' && XLogArchiveIsReady(file))
-		rp_found(run, P2P_FOUND_ARCHIVE_FAILS, (RpFacts) {.a = file});
+		return;
+	}
+	directory = AllocateDir(ARCHIVE_STATUS);
+	while ((entry = ReadDir(directory, ARCHIVE_STATUS)) != NULL)
+	{
+		const char *suffix = strrchr(entry->d_name, '.');
+		char path[MAXPGPATH];
+		struct stat status;
+
+		CHECK_FOR_INTERRUPTS();
+		if (suffix == NULL || strcmp(suffix, ".ready") != 0)
+			continue;
+		snprintf(path, sizeof(path), ARCHIVE_STATUS "/%s", entry->d_name);
+		/* the archiver can have renamed the file by now */
+		if (stat(path, &status) == 0 && time_t_to_timestamptz(status.st_mtime) < oldest.since)
+		{
+			oldest.a = pnstrdup(entry->d_name, suffix - entry->d_name);
+			oldest.since = time_t_to_timestamptz(status.st_mtime);
+		}
+	}
+	FreeDir(directory);
+	if (oldest.a != NULL)
+		rp_found(run, P2P_FOUND_ARCHIVE_LATE, oldest);
 }
 
 /* Does a drill block links on purpose? */

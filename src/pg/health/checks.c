@@ -45,7 +45,7 @@ const RpCheck rp_checks[] = {
 	{"flow_control", rp_check_flow, "no writes are slowed down for another member", true},
 	{"clock", rp_check_clock, "the clocks agree", true},
 	{"log_size", rp_check_log_size, "the change logs are within replp2p.max_log_size", true},
-	{"archive", rp_check_archive, "no WAL file waits after a failure to archive it"},
+	{"archive", rp_check_archive, "no WAL file has waited long to be archived"},
 	{"kept", rp_check_kept, NULL, true},
 	{"tables", rp_check_tables, "all tables are replicated"},
 	{"placements", rp_check_placements,

@@ -56,7 +56,7 @@ void rp_check_log_size(RpHealthRun *run);
 /* Say what is kept until all members have applied it, and for whom. This is never a finding. */
 void rp_check_kept(RpHealthRun *run);
 
-/* Report a WAL file that the server has failed to archive, and that still waits. */
+/* Report the oldest WAL file that has waited too long to be archived. */
 void rp_check_archive(RpHealthRun *run);
 
 /* Report that replp2p.unreachable_peers blocks links on purpose. */

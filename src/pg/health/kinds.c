@@ -493,10 +493,11 @@ static const RpKind kinds[] = {
 		 "commits do not wait for other nodes, because these have not answered within "
 		 "replp2p.synchronous_timeout{more}",
 		 "Start these nodes. Commits wait again when the nodes have caught up."},
-	[P2P_FOUND_ARCHIVE_FAILS] =
-		{"archive", WARN, "the server could not archive the WAL file {a}",
-		 "Correct the cause that the server log names. Until then, backups lack the latest "
-		 "changes, and pg_wal grows. Do not remove files from it."},
+	[P2P_FOUND_ARCHIVE_LATE] =
+		{"archive", WARN, "the server has not archived the WAL file {a}",
+		 "See in the server log whether archive_command fails. It can also be empty, hang, or be "
+		 "too slow. Backups lack the latest changes, and pg_wal grows. Do not remove files from "
+		 "it."},
 	[P2P_FOUND_DRILL] =
 		{"drill", WARN, "links are cut on purpose: replp2p.unreachable_peers is set{more}",
 		 "When the drill is over, run ALTER SYSTEM RESET replp2p.unreachable_peers and SELECT "
