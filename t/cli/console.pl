@@ -149,7 +149,7 @@ my %is_of_state = map { $_ => 1 } colors('.OK, .WARNING, #failure, .faint');
 is(scalar(grep { !$is_of_state{$_} } colors('.series')), 3, 'no line of a chart has the color of a state');
 $browser->screenshot('console-failover');
 $browser->click("#picture [data-node=$dead]");
-shows('details', qr/no contact with node "$dead".*Start $dead,.*--evict --name $dead".*not connected/, 'a click shows its findings, and the hint names it');
+shows('details', qr/no contact with node "$dead".*Start $dead,.*--evict --name $dead".*Last heard\d.*not connected/, 'a click shows its findings, and the hint names it');
 $browser->screenshot('console-node');
 $browser->press("\x{E00C}");
 $browser->device(375, 1700, 'light');
@@ -182,7 +182,7 @@ is(join(' ', map { count($_) } '.tile', '#picture .node', '#lag .legend > span')
 cmp_ok($browser->value("document.getElementById('nodes').offsetHeight"), '<', 600, 'all nodes fit one screen');
 is(scalar colors("#nodes :is([data-node=$dead], [data-node=shop-8])"), 1, 'a spoke that is down has the same color as a hub');
 $browser->click('#nodes [data-node=shop-2]');
-shows('details', qr/spoke of/, 'a tile opens its node');
+shows('details', qr/spoke of.*To see its version, disk and connections, run/, 'a tile opens its node, and says where the rest is');
 $browser->value('window.fetch = realFetch');
 
 $client->{handle}->kill_kill;

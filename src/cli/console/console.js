@@ -345,13 +345,16 @@ function detailsShow({nodes, findings}, name) {
 		'Transactions behind': number(node.lag_transactions),
 		'Written/s': number(node.written_per_second),
 		'Applied/s': number(node.applied_per_second),
+		'Last heard': !node.links && node.last_seen && moment(node.last_seen),
 		'No answer': node.error,
 	};
 
 	show('subject', `${name} `, badge(statusOf(node)), html('span', {class: 'faint'}, stateOf(node)));
 	show('details', findings.filter(f => f.node_name === name).map(f => findingDraw(f, [])),
 		html('dl', {}, Object.entries(facts).filter(([, value]) => value).map(([title, value]) => [html('dt', {}, title), html('dd', {}, value)])),
-		node.hubs && !node.links ? note(`The console does not connect to spokes. For more, run "replp2p serve" on ${name}.`) : [],
+		// The console asks no spoke. If it runs on a spoke, it asks only the hubs of that spoke.
+		node.links || node.error ? [] :
+			note(`This console does not connect to ${name}. To see its version, disk and connections, run "replp2p serve" on its server.`),
 		linksDraw(node, nodes));
 }
 

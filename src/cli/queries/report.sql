@@ -1,6 +1,6 @@
 -- What one node knows. A row for each member, with its dsn. The first one is the node itself, and has its report.
 WITH members AS (
-	SELECT node_id, state, self, dsn, role, nullif(location, '') AS location, leader, voter, term,
+	SELECT node_id, state, self, dsn, role, nullif(location, '') AS location, leader, voter, term, last_seen,
 		CASE WHEN count(*) OVER (PARTITION BY node_name) = 1 THEN node_name::text ELSE node_id END AS node_name,
 		node_name AS given_name,
 		to_jsonb(m) -> 'lag_transactions' AS lag_transactions -- the SQL objects of 0.1.0 lack it
