@@ -8,6 +8,8 @@
 #include "lib/stringinfo.h"
 #include "libpq-fe.h"
 
+#include "tables/feed_label.h"
+
 /* Arguments of a query: texts, of which any may be NULL. */
 typedef struct Args
 {
@@ -55,7 +57,7 @@ bool result_await(PGconn *conn, int timeout_ms);
 bool backend_is_own(const PGconn *conn, const PGresult *backend);
 
 /* Returns a row if the group has partners. Unlike the views, it works in all releases. */
-#define HAS_PARTNERS_SQL "SELECT 1 FROM pg_seclabel WHERE provider = 'replp2p_partners'"
+#define HAS_PARTNERS_SQL "SELECT 1 FROM pg_seclabel WHERE provider = '" RP_PARTNER_PROVIDER "'"
 
 /* A connection that only reads, as pg_monitor. It is opened again when it is lost. */
 typedef struct Reader

@@ -30,6 +30,7 @@
 #include "server/query_snapshot.h"
 #include "support/error_text.h"
 #include "support/row_builder.h"
+#include "tables/feed_label.h"
 #include "tables/tables.h"
 
 PG_FUNCTION_INFO_V1(rp_repair);
@@ -162,7 +163,7 @@ feeds_warn(Oid relid)
 	const char *partners =
 		rp_catalog_text("SELECT concat(string_agg(DISTINCT feed ->> 'partner', ', '))"
 						" FROM pg_seclabel, jsonb_array_elements("
-						"  CASE provider WHEN 'replp2p_feeds' THEN label::jsonb END) feed"
+						"  CASE provider WHEN '" RP_FEED_PROVIDER "' THEN label::jsonb END) feed"
 						" WHERE (objoid = $1 OR objoid IN (SELECT pg_partition_ancestors($1)))"
 						" AND feed ->> 'direction' = 'send'",
 						&arg, 1);

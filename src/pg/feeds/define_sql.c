@@ -35,6 +35,7 @@
 #include "support/pinned_settings.h"
 #include "support/random.h"
 #include "support/texts.h"
+#include "tables/feed_label.h"
 
 PG_FUNCTION_INFO_V1(rp_add_partner);
 PG_FUNCTION_INFO_V1(rp_drop_partner);
@@ -207,7 +208,7 @@ table_publish(Oid table, const List *feeds)
 	else if (!has_trigger && any_is_received(feeds))
 		rp_publish_command(psprintf("CREATE TRIGGER " RP_RECEIVED_TRIGGER
 									" AFTER INSERT OR UPDATE OR DELETE ON %s FOR EACH ROW"
-									" EXECUTE FUNCTION replp2p.guard_received_rows()",
+									" EXECUTE FUNCTION " RP_RECEIVED_FUNCTION "()",
 									rp_pinned_name(table)));
 	rp_table_feeds_publish(table, feeds);
 }

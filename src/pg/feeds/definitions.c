@@ -33,6 +33,7 @@
 #include "query/pinned_name.h"
 #include "schema/send/publish.h"
 #include "server/callbacks.h"
+#include "tables/feed_label.h"
 #include "tables/placement_label.h"
 
 const char *const rp_direction_names[RP_DIRECTIONS] = {"send", "receive"};

@@ -10,8 +10,6 @@
 #include "nodes/pg_list.h"
 #include "utils/jsonb.h"
 
-#define RP_FEED_PROVIDER "replp2p_feeds"
-#define RP_PARTNER_PROVIDER "replp2p_partners"
 #define RP_MAX_PARTNERS 256
 
 typedef enum RpDirection

@@ -19,6 +19,7 @@
 #include "feeds/guard.h"
 #include "guard/writes.h"
 #include "node/workers/worker.h"
+#include "tables/feed_label.h"
 
 /* The rows that one partner writes. */
 typedef struct ReceivedRows

@@ -11,9 +11,6 @@
 
 #include "support/utility_call.h"
 
-/* The name of the trigger on each received table. */
-#define RP_RECEIVED_TRIGGER "replp2p_received"
-
 /* Step for TRUNCATE: refuse it for a table that has received rows. */
 void rp_feed_truncate_utility(RpUtilityCall *call);
 /* Step for ALTER ... RENAME: refuse it for a column of a filter. */

@@ -41,6 +41,7 @@
 #include "schema/command.h"
 #include "schema/send/key_index.h"
 #include "sequences/alone.h"
+#include "tables/feed_label.h"
 #include "tables/placement_label.h"
 
 #define KEPT_SCHEMA "former_group"
@@ -128,11 +129,11 @@ feeds_remove(void)
 	ListCell *cell;
 
 	foreach(cell, rp_catalog_oids("SELECT tgrelid FROM pg_trigger WHERE tgparentid = 0"
-								  " AND tgname = 'replp2p_received'"
-								  " AND tgfoid = to_regproc('replp2p.guard_received_rows')"))
-		command_run(
-			psprintf("DROP TRIGGER replp2p_received ON %s", rp_relation_name(lfirst_oid(cell))));
-	if (rp_labeled_objects("replp2p_partners") != NIL)
+								  " AND tgname = '" RP_RECEIVED_TRIGGER "'"
+								  " AND tgfoid = to_regproc('" RP_RECEIVED_FUNCTION "')"))
+		command_run(psprintf("DROP TRIGGER " RP_RECEIVED_TRIGGER " ON %s",
+							 rp_relation_name(lfirst_oid(cell))));
+	if (rp_labeled_objects(RP_PARTNER_PROVIDER) != NIL)
 		command_run("DROP SCHEMA IF EXISTS " RP_FEEDS_SCHEMA " CASCADE");
 }
 
