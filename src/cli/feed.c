@@ -140,7 +140,7 @@ password_find(const MemberSession *members, const char *role)
 	for (const MemberSession *member = members; member->name != NULL && password == NULL; member++)
 	{
 		if (member->session != NULL)
-			password = sql_value(member->session, "SELECT replp2p.peer_password($1)", ARGS(role));
+			password = password_file_read(member->session, role);
 	}
 	return password;
 }

@@ -35,8 +35,8 @@ password_role_alter(Session *server, const char *role, const char *password)
 	sql_change(server, "COMMIT", NO_ARGS);
 }
 
-static const char *
-password_read(Session *server, const char *role)
+const char *
+password_file_read(Session *server, const char *role)
 {
 	if (!extension_exists(server))
 		return NULL;
@@ -57,6 +57,18 @@ password_try(Session *server, const char *dsn)
 			   : LOGIN_UNKNOWN;
 }
 
+/* Give a node the password that `source` has in its file for a role. Returns it, or NULL. */
+static const char *
+password_file_copy(Session *node, Session *source, const char *role)
+{
+	const char *password = password_file_read(source, role);
+	const char *stored = password_file_read(node, role);
+
+	if (password != NULL && (stored == NULL || strcmp(stored, password) != 0))
+		password_file_write(node, role, password);
+	return password;
+}
+
 void
 partner_passwords_copy(Session *node, Session *source)
 {
@@ -66,14 +78,7 @@ partner_passwords_copy(Session *node, Session *source)
 		return;
 	dsns = sql_rows(source, "SELECT dsn FROM replp2p.partners WHERE dsn IS NOT NULL", NO_ARGS);
 	for (int i = 0; i < PQntuples(dsns); i++)
-	{
-		const char *role = dsn_value(PQgetvalue(dsns, i, 0), "user");
-		const char *password = password_read(source, role);
-		const char *stored = password_read(node, role);
-
-		if (password != NULL && (stored == NULL || strcmp(stored, password) != 0))
-			password_file_write(node, role, password);
-	}
+		(void) password_file_copy(node, source, dsn_value(PQgetvalue(dsns, i, 0), "user"));
 }
 
 /* A standby gets the password of the role from its primary. */
@@ -81,15 +86,10 @@ void
 password_renew(Session *node, Session *source, const char *dsn)
 {
 	const char *role = dsn_value(dsn, "user");
-	const char *password = password_read(source, role);
-	const char *stored = password_read(node, role);
+	const char *password = password_file_copy(node, source, role);
 
 	partner_passwords_copy(node, source);
-	if (password == NULL)
-		return;
-	if (stored == NULL || strcmp(stored, password) != 0)
-		password_file_write(node, role, password);
-	if (!session_is_standby(node) && password_try(node, dsn) == LOGIN_REFUSED)
+	if (password != NULL && !session_is_standby(node) && password_try(node, dsn) == LOGIN_REFUSED)
 		password_role_alter(node, role, password);
 }
 
@@ -108,8 +108,8 @@ void
 password_adopt(Session *copy, Session *via, const char *dsn)
 {
 	const char *role = dsn_value(dsn, "user");
-	const char *password = password_read(via, role);
-	const char *stored = options.dry_run ? NULL : password_read(copy, role);
+	const char *password = password_file_read(via, role);
+	const char *stored = options.dry_run ? NULL : password_file_read(copy, role);
 
 	if (password != NULL && stored != NULL && strcmp(stored, password) != 0 &&
 		!password_is_left_over(copy, dsn))

@@ -7,6 +7,8 @@
 
 #include "session.h"
 
+/* Return the password for a role in the password file of a server, or NULL. */
+const char *password_file_read(Session *server, const char *role);
 /* Store a password in the password file of a server, in place of any other for this role. */
 void password_file_write(Session *server, const char *role, const char *password);
 /* Give the role a password, on this server alone. */

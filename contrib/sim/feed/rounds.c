@@ -731,7 +731,8 @@ receive(const Call *call)
 		return;
 	if (call->reason == P2P_FEED_LOST)
 	{
-		require((w.may_need & ~group_has(-1)) != 0 || call->lacks_stamp, "the feed stops in vain");
+		require((w.may_need & ~group_has(-1)) != 0 || call->lacks_stamp,
+				"the feed stops needlessly");
 		w.is_stopped = true;
 		w.round++;
 	}

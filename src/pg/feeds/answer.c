@@ -268,11 +268,19 @@ tables_close(const List *asks)
 	}
 }
 
+/* Return whether a request names the digest of a table. Zeros stand for none. */
+static bool
+has_digest(const P2pFeedAsk *ask)
+{
+	static const uint8 none[P2P_FEED_DIGEST_SIZE];
+
+	return memcmp(ask->digest, none, sizeof(none)) != 0;
+}
+
 /* Fill in the parts, and the flags of the answer. */
 static void
 parts_make(RpNode *node, RpSpan *span, const List *asks, P2pFeedMessage *answer)
 {
-	static const uint8 no_digest[P2P_FEED_DIGEST_SIZE];
 	Answering answering = {NULL,
 						   {answer->budget, PG_INT32_MAX},
 						   {answer->budget / 4, RP_PIECE_KEYS},
@@ -300,8 +308,7 @@ parts_make(RpNode *node, RpSpan *span, const List *asks, P2pFeedMessage *answer)
 		if (part->outcome == P2P_PART_ROWS)
 			table_answer(&answering, asked);
 		if (part->compares || part->outcome == P2P_PART_DESCRIBED ||
-			(part->outcome == P2P_PART_NOT_SENT &&
-			 memcmp(asked->ask.digest, no_digest, sizeof(no_digest)) != 0))
+			(part->outcome == P2P_PART_NOT_SENT && has_digest(&asked->ask)))
 		{
 			answer->has_changes = true;
 			rp_span_need_all(span);
@@ -332,7 +339,6 @@ is_unchanged(RpNode *node, const P2pFeedPosition *position)
 static void
 parts_repeat(const List *asks)
 {
-	static const uint8 no_digest[P2P_FEED_DIGEST_SIZE];
 	const ListCell *cell;
 
 	foreach(cell, asks)
@@ -340,7 +346,7 @@ parts_repeat(const List *asks)
 		Asked *asked = lfirst(cell);
 
 		memcpy(asked->part.digest, asked->ask.digest, P2P_FEED_DIGEST_SIZE);
-		if (memcmp(asked->ask.digest, no_digest, sizeof(no_digest)) != 0)
+		if (has_digest(&asked->ask))
 			asked->part.outcome = P2P_PART_ROWS;
 	}
 }

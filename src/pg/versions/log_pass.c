@@ -170,23 +170,31 @@ rp_log_pass(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVi
 	return seq;
 }
 
-/* Run and free a pass in its own context, also where the log was trimmed. */
+/* Run a pass in its own context, also where the log was trimmed. */
+static bool
+kept_run(RpLogPass *pass, uint64 limit_seq)
+{
+	MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(pass));
+	uint64 readable = rp_log_extent(pass->node, pass->slot).readable_seq;
+	bool is_reached;
+
+	pass->until_seq = limit_seq;
+	rp_log_read_kept(pass->log);
+	pass->positioned = readable >= limit_seq && pass_seek_near(pass, pass->seq + 1);
+	is_reached = pass->positioned && rp_pass_run(pass, readable) >= limit_seq;
+	MemoryContextSwitchTo(old);
+	return is_reached;
+}
+
+/* Run and free a pass. Returns whether it has visited all transactions up to limit_seq. */
 static bool
 whole_run(RpLogPass *pass, uint64 limit_seq)
 {
-	MemoryContext context = GetMemoryChunkContext(pass);
-	MemoryContext old = MemoryContextSwitchTo(context);
-	uint64 readable = rp_log_extent(pass->node, pass->slot).readable_seq;
-	bool is_whole = false;
+	bool is_whole;
 
-	pass->until_seq = limit_seq;
 	pass->whole = true;
-	rp_log_read_kept(pass->log);
-	pass->positioned = readable >= limit_seq && pass_seek_near(pass, pass->seq + 1);
-	if (pass->positioned)
-		is_whole = rp_pass_run(pass, readable) >= limit_seq && !pass->enough;
-	MemoryContextSwitchTo(old);
-	MemoryContextDelete(context);
+	is_whole = kept_run(pass, limit_seq) && !pass->enough;
+	MemoryContextDelete(GetMemoryChunkContext(pass));
 	return is_whole;
 }
 
@@ -232,19 +240,13 @@ P2pStamp
 rp_log_stamp(RpNode *node, int slot, uint64 seq)
 {
 	RpLogPass *pass = whole_create(node, slot, seq - 1, NULL, NULL);
-	MemoryContext context = GetMemoryChunkContext(pass);
-	MemoryContext old = MemoryContextSwitchTo(context);
-	uint64 readable = rp_log_extent(node, slot).readable_seq;
 	P2pStamp stamp;
 
-	pass->until_seq = pass->only_seq = seq;
+	pass->only_seq = seq;
 	pass->wants_stamp = pass->ignores_fate = pass->as_sent = true;
-	rp_log_read_kept(pass->log);
-	pass->positioned = readable >= seq && pass_seek_near(pass, seq);
-	(void) rp_pass_run(pass, readable);
+	(void) kept_run(pass, seq);
 	stamp = pass->enough ? pass->item.version.stamp : 0;
-	MemoryContextSwitchTo(old);
-	MemoryContextDelete(context);
+	MemoryContextDelete(GetMemoryChunkContext(pass));
 	return stamp;
 }
 
