@@ -288,7 +288,8 @@ pod_start();
 wait_until('x is back', sub { logs($X) =~ /was evicted: joining again.*node \w+ is a member$/ms });
 healthy_await($X);
 is(members_of($A), 'a,b,c,x', 'a node that was evicted while it was off joins again');
-wait_until('a has the write that only x had', sub { sql($A, 'TABLE cart') eq '1' });
+# in a group with a leader, rejoin() publishes no unsent writes
+like(sql($X, "SELECT lost_row FROM replp2p.conflicts WHERE conflict_type = 'replaced'"), qr/"id": 1\b/, 'it lists the write that only it had');
 
 writes_check($A, $B, $C, $X);
 is(sql($_, "SELECT string_agg(what, ', ' ORDER BY id) FROM ran"), 'sh on a, gz', "$_ has the rows of the first scripts once") foreach $A, $B, $C, $X;
