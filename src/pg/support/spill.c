@@ -48,18 +48,18 @@
 /* The blocks that have chunks of one size. */
 typedef struct SizeClass
 {
-	dlist_head open; /* Block.in_open: those that have room, and are not retired */
+	dlist_head open; /* SpillBlock.in_open: those that have room, and are not retired */
 	Size bytes;      /* of those that are not retired */
 } SizeClass;
 
 struct RpSpill
 {
-	dlist_head blocks; /* Block.in_spill */
+	dlist_head blocks; /* SpillBlock.in_spill */
 	SizeClass classes[SIZES];
 };
 
 /* The beginning of a mapping. */
-typedef struct Block
+typedef struct SpillBlock
 {
 	dlist_node in_spill;
 	dlist_node in_open;
@@ -72,28 +72,28 @@ typedef struct Block
 	uint32 carved;   /* chunks that were ever used; the others are still zero */
 	uint32 used;
 	union Chunk *freed;
-} Block;
+} SpillBlock;
 
 /* The beginning of a chunk. */
 typedef union Chunk
 {
-	Block *block;            /* while it is in use */
+	SpillBlock *block;       /* while it is in use */
 	union Chunk *next_freed; /* afterwards */
 	int64 alignment;
 } Chunk;
 
-#define BLOCK_HEAD MAXALIGN(sizeof(Block))
+#define BLOCK_HEAD MAXALIGN(sizeof(SpillBlock))
 
 static Size private_bytes = 0;
 static uint64 file_bytes = 0;
 
 static Size class_chunk_bytes(int number);
-static Block *block_with_room(RpSpill *spill, Size chunk_bytes);
-static Block *block_make(RpSpill *spill, Size chunk_bytes, Size as_private, Size as_file);
+static SpillBlock *block_with_room(RpSpill *spill, Size chunk_bytes);
+static SpillBlock *block_make(RpSpill *spill, Size chunk_bytes, Size as_private, Size as_file);
 static void *private_map(Size bytes);
 static void *file_map(Size bytes);
-static void block_retire(Block *block);
-static void block_unmap(Block *block);
+static void block_retire(SpillBlock *block);
+static void block_unmap(SpillBlock *block);
 
 RpSpill *
 rp_spill_make(void)
@@ -110,14 +110,14 @@ void
 rp_spill_destroy(RpSpill *spill)
 {
 	while (!dlist_is_empty(&spill->blocks))
-		block_unmap(dlist_head_element(Block, in_spill, &spill->blocks));
+		block_unmap(dlist_head_element(SpillBlock, in_spill, &spill->blocks));
 	pfree(spill);
 }
 
 void *
 rp_spill_alloc(RpSpill *spill, Size size)
 {
-	Block *block = block_with_room(spill, sizeof(Chunk) + size);
+	SpillBlock *block = block_with_room(spill, sizeof(Chunk) + size);
 	Chunk *chunk = block->freed;
 
 	if (chunk != NULL)
@@ -149,7 +149,7 @@ void
 rp_spill_free(void *pointer)
 {
 	Chunk *chunk;
-	Block *block;
+	SpillBlock *block;
 
 	if (pointer == NULL)
 		return;
@@ -175,7 +175,7 @@ rp_spill_trim(RpSpill *spill)
 
 	dlist_foreach_modify(iter, &spill->blocks)
 	{
-		Block *block = dlist_container(Block, in_spill, iter.cur);
+		SpillBlock *block = dlist_container(SpillBlock, in_spill, iter.cur);
 
 		if (block->used == 0)
 		{
@@ -185,7 +185,7 @@ rp_spill_trim(RpSpill *spill)
 	}
 	dlist_foreach_modify(iter, &spill->blocks)
 	{
-		Block *block = dlist_container(Block, in_spill, iter.cur);
+		SpillBlock *block = dlist_container(SpillBlock, in_spill, iter.cur);
 		/* a new file is nearly empty, too; it stays while there is no better place */
 		uint32 chunks = private_bytes < PRIVATE_BYTES / 2 ? block->capacity : block->carved;
 
@@ -213,12 +213,12 @@ class_chunk_bytes(int number)
 }
 
 /* Return a block that has an unused chunk of at least this size. */
-static Block *
+static SpillBlock *
 block_with_room(RpSpill *spill, Size chunk_bytes)
 {
 	int number = 0;
 	SizeClass *class;
-	Block *block;
+	SpillBlock *block;
 
 	if (chunk_bytes > class_chunk_bytes(SIZES - 1))
 		return block_make(spill, chunk_bytes, 0, 0);
@@ -226,7 +226,7 @@ block_with_room(RpSpill *spill, Size chunk_bytes)
 		number++;
 	class = &spill->classes[number];
 	if (!dlist_is_empty(&class->open))
-		return dlist_head_element(Block, in_open, &class->open);
+		return dlist_head_element(SpillBlock, in_open, &class->open);
 	block = block_make(spill, class_chunk_bytes(number), PRIVATE_BLOCK_BYTES,
 					   Min(Max(class->bytes / 4 / MB * MB, MIN_FILE_BYTES), MAX_FILE_BYTES));
 	block->class = class;
@@ -236,13 +236,13 @@ block_with_room(RpSpill *spill, Size chunk_bytes)
 }
 
 /* Map a block. The last arguments are its size in either case, unless one chunk needs more. */
-static Block *
+static SpillBlock *
 block_make(RpSpill *spill, Size chunk_bytes, Size as_private, Size as_file)
 {
 	Size least = BLOCK_HEAD + chunk_bytes;
 	bool is_file = private_bytes + Max(as_private, least) > PRIVATE_BYTES;
 	Size bytes = Max(is_file ? as_file : as_private, least);
-	Block *block = is_file ? file_map(bytes) : private_map(bytes);
+	SpillBlock *block = is_file ? file_map(bytes) : private_map(bytes);
 
 	block->is_file = is_file;
 	block->bytes = bytes;
@@ -295,7 +295,7 @@ file_map(Size bytes)
 
 /* Retire a block that is not full. */
 static void
-block_retire(Block *block)
+block_retire(SpillBlock *block)
 {
 	if (block->class == NULL)
 		return;
@@ -306,7 +306,7 @@ block_retire(Block *block)
 }
 
 static void
-block_unmap(Block *block)
+block_unmap(SpillBlock *block)
 {
 	if (block->is_file)
 		file_bytes -= block->bytes;
