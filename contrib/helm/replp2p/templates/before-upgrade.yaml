@@ -8,6 +8,8 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   backoffLimit: 2
+  # Helm keeps a failed hook, even after an uninstall
+  ttlSecondsAfterFinished: 3600
   template:
     metadata:
       labels: {{- include "replp2p.labels" (list . "hook") | nindent 8 }}

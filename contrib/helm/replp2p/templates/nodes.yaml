@@ -8,10 +8,20 @@
 {{- if and (or .Values.restore.node .Values.restore.time) (not (and .Values.restore.node $backs_up .Values.group.create)) }}
 {{- fail "a restore needs restore.node, group.create, and the repository in backup.claim or backup.secret" }}
 {{- end }}
+{{- /* Nodes that have data ignore these values. The user would take their rows for the restored ones. */}}
+{{- $restore := printf "%s %s" .Values.restore.node .Values.restore.time | trim }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $has_volume := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" .Release.Name) }}
+{{- $has_run := dig "status" "readyReplicas" 0 $running }}
+{{- $was_restored := eq $restore (dig "metadata" "annotations" "replp2p/restore" "" $running) }}
+{{- if and $restore (ternary $has_volume (and $has_run (not $was_restored)) .Release.IsInstall) }}
+{{- fail "a restore needs new volumes: install a release with another name" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .Release.Name }}
+  annotations: {replp2p/restore: {{ quote $restore }}}
   labels: {{- include "replp2p.labels" (list . "node") | nindent 4 }}
 spec:
   replicas: {{ .Values.replicas }}
