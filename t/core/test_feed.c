@@ -161,13 +161,13 @@ test_feed_elements_have_their_format(void **state)
 	P2pReader r;
 
 	(void) state;
-	p2p_put_feed_ask(start(), &(P2pFeedAsk) {TEXT("s"), TEXT("t"), "digestdigestdige", TEXT("i"),
+	p2p_put_feed_ask(start(), &(P2pFeedAsk) {TEXT("s"), TEXT("t"), "digestdigestdig", TEXT("i"),
 											 TEXT("w"), P2P_STEP_COPY, TEXT("p")});
-	assert_format(ask_copy, TEXT("\1s\1tdigestdigestdige\1i\1w\3\1p"));
+	assert_format(ask_copy, TEXT("\1s\1tdigestdigestdig\0\1i\1w\3\1p"));
 	p2p_put_feed_part(start(), &(P2pFeedPart) {TEXT("s"), TEXT("t"), P2P_PART_ROWS,
-											   "digestdigestdige", TEXT("c"), true, TEXT("e"),
+											   "digestdigestdig", TEXT("c"), true, TEXT("e"),
 											   P2P_STEP_COPY, 7, TEXT("l"), TEXT("u"), false});
-	assert_format(part_copy, TEXT("\1s\1t\2digestdigestdige\1c\1\1e\3\7\1l\1u\0"));
+	assert_format(part_copy, TEXT("\1s\1t\2digestdigestdig\0\1c\1\1e\3\7\1l\1u\0"));
 	p2p_put_feed_column(start(), &(P2pFeedColumn) {TEXT("id"), true, false});
 	assert_format(column_copy, TEXT("\2id\1\0"));
 	p2p_put_feed_entry(start(), &(P2pFeedEntry) {true, false, TEXT("k"), TEXT("row")});
@@ -232,14 +232,14 @@ test_feed_limits_hold(void **state)
 static void
 test_feed_position_is_ordered_and_bounded(void **state)
 {
-	static P2pFeedPosition position = {{"lineagelineageli"},
+	static P2pFeedPosition position = {{"lineagelineagel"},
 									   3,
 									   1,
-									   {{{{"originoriginorig"}, 2}, {5, 6}, {4, 7}}}};
+									   {{{{"originoriginori"}, 2}, {5, 6}, {4, 7}}}};
 
 	(void) state;
 	p2p_put_feed_position(start(), &position);
-	assert_format(position_copy, TEXT("lineagelineageli\3\0\0\0\1originoriginorig\2\0\0\0"
+	assert_format(position_copy, TEXT("lineagelineagel\0\3\0\0\0\1originoriginori\0\2\0\0\0"
 									  "\5\6\0\0\0\0\0\0\0\4\7\0\0\0\0\0\0\0"));
 
 	/* the largest position fits into a message */
