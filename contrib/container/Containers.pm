@@ -7,10 +7,12 @@ use warnings;
 use Exporter 'import';
 use File::Path qw(rmtree);
 use File::Temp qw(tempdir);
+use JSON::PP;
 use Test::More;
 
 our @EXPORT = qw($IMAGE $PREFIX $WORK run podman write_file wait_until logs inspect address sql
-  is_healthy healthy_await removed leader_await client_start writer_start writes_await writes_check);
+  is_healthy healthy_await removed leader_await client_start writer_start writes_await writes_check
+  compose passwords console_get console_await);
 
 our $IMAGE = $ENV{REPLP2P_IMAGE} // die "run this by contrib/container/check\n";
 our $PREFIX = "replp2pcheck$$";
@@ -31,6 +33,7 @@ END
 	removed($_) foreach $ours->(qw(ps --all --format {{.Names}}));
 	run(qw(podman volume rm), $_) foreach $ours->(qw(volume ls --quiet));
 	run(qw(podman network rm), $_) foreach $ours->(qw(network ls --quiet));
+	run(qw(podman untag), ("localhost/${PREFIX}_image") x 2);
 	if   ($has_failed) { diag("the logs are in $WORK") }
 	else               { rmtree($WORK) }
 }
@@ -163,6 +166,37 @@ sub writes_check
 		my %has = map { $_ => 1 } split /\n/, sql($container, 'SELECT id FROM written');
 		is(scalar(grep { !$has{$_} } @keys), 0, "$container lacks none of " . @keys . ' acknowledged writes');
 	}
+}
+
+# Run the script "compose" in $WORK as a new user does: without a configuration of Podman or passwords.
+sub compose
+{
+	delete local @ENV{qw(CONTAINERS_CONF POSTGRES_PASSWORD REPLP2P_TOKEN)};
+	my $output = run("$WORK/compose", @_);
+	die "compose @_: $output\n" if $?;
+}
+
+# Return the variables that its first start has written.
+sub passwords { return run('cat', "$WORK/.env") =~ /^(\w+)=(.*)$/mg }
+
+sub console_get
+{
+	my ($path, @options) = @_;
+	return run(qw(curl --silent --insecure --noproxy * --max-time 20), @options,
+		"https://127.0.0.1:$ENV{REPLP2P_CONSOLE_PORT}$path");
+}
+
+# Wait until the console shows all three nodes, and a leader.
+sub console_await
+{
+	my ($when) = @_;
+	my %password = passwords();
+	wait_until("the console shows the group $when", sub {
+		my $status = eval { decode_json(console_get('/status', '--user', "me:$password{REPLP2P_TOKEN}")) } or return;
+		my @healthy = grep { !$_->{error} } @{ $status->{nodes} };
+		return @healthy == 3 && grep { $_->{leader} } @healthy;
+	});
+	pass("the console shows the group $when");
 }
 
 1;

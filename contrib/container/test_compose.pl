@@ -4,7 +4,6 @@
 # The script "compose" runs in a copy of its files, so that it writes its passwords there.
 use strict;
 use warnings;
-use JSON::PP;
 use Test::More;
 use Containers;
 
@@ -15,39 +14,12 @@ my %password;
 
 @ENV{qw(COMPOSE_PROJECT_NAME REPLP2P_PORT REPLP2P_CONSOLE_PORT)} = ($PREFIX, 25000, 28432);
 
-# Run the script as a new user does: without a configuration of Podman, and without passwords.
-sub compose
-{
-	delete local @ENV{qw(CONTAINERS_CONF POSTGRES_PASSWORD REPLP2P_TOKEN)};
-	my $output = run("$WORK/compose", @_);
-	die "compose @_: $output\n" if $?;
-}
-
-sub console_get
-{
-	my ($path, @options) = @_;
-	return run(qw(curl --silent --insecure --noproxy * --max-time 20), @options,
-		"https://127.0.0.1:$ENV{REPLP2P_CONSOLE_PORT}$path");
-}
-
 # Run a statement as a client on the host does: by the published port.
 sub host_sql
 {
 	my ($sql) = @_;
 	return run(qw(podman run --rm --no-healthcheck --network host --env), "PGPASSWORD=$password{POSTGRES_PASSWORD}",
 		$IMAGE, qw(psql -XAtq -h 127.0.0.1 -p), $ENV{REPLP2P_PORT}, qw(-U postgres app -c), $sql);
-}
-
-# Wait until the console shows all three nodes, and a leader.
-sub console_await
-{
-	my ($when) = @_;
-	wait_until("the console shows the group $when", sub {
-		my $status = eval { decode_json(console_get('/status', '--user', "me:$password{REPLP2P_TOKEN}")) } or return;
-		my @healthy = grep { !$_->{error} } @{ $status->{nodes} };
-		return @healthy == 3 && grep { $_->{leader} } @healthy;
-	});
-	pass("the console shows the group $when");
 }
 
 run(qw(cp compose compose.yml haproxy.cfg), $WORK);
@@ -78,7 +50,7 @@ like($heard, qr/still connected/, 'one slow check ends no session');
 removed("${PREFIX}_$_") foreach qw(slow proxy);
 
 compose('up');
-%password = run('cat', "$WORK/.env") =~ /^(\w+)=(.*)$/mg;
+%password = passwords();
 is(host_sql('CREATE TABLE written (id uuid PRIMARY KEY)'), '', 'a client can write as soon as the command has ended');
 is(sql($_, "SELECT count(*) FROM replp2p.stat_members"), 3, "$_ is in a group of three") foreach @nodes;
 console_await('at first');
