@@ -11,8 +11,8 @@
 
 #include "connection.h"
 
-/* The status of a result that stands for POOLER_MESSAGE. No query has it. */
-#define STATUS_POOLER PGRES_NONFATAL_ERROR
+/* The status of a result that stands for POOLER_MESSAGE. Only walsenders cause it. */
+#define STATUS_POOLER PGRES_COPY_BOTH
 
 #define CONNECT_TIMEOUT_S "3"
 /* Connecting goes on while the server answers within this time. */
