@@ -18,7 +18,7 @@ use Test::More;
 use Replp2p;
 use Replp2p::Ends;
 
-may_end(qr/^repair: (?!signal|exit code)/);    # with an error, whose text depends on the damage
+may_end(qr/^(?:repair|copier): (?!signal|exit code)/);    # with an error, whose text depends on the damage
 
 my $seed = $ENV{SEED} // int(rand(2**31));
 my $rounds = $ENV{RP_ROUNDS} // 1;
