@@ -110,7 +110,7 @@ sub begin_join
 	$g->sql($name, sprintf("SELECT replp2p.join_group('%s', '%s', '%s')", $name, $g->dsn_of($name), $invite));
 }
 
-# Commit on a node, and return the seq when it is stable on all nodes.
+# Commit on a node. Return the node's last seq, when that is stable on all nodes.
 sub stable_commit
 {
 	my ($name, $sql) = @_;
@@ -136,7 +136,9 @@ ok($g->eventually('a', "SELECT count(*) = 0 FROM pg_stat_activity WHERE backend_
 # A breaking line, and old changes.
 #
 
-my $large = stable_commit('b', 'INSERT INTO old VALUES (1, 0, noise(200))');
+# a worker of the new member b can commit right after this transaction
+my $large = $g->seq('b') + 1;
+stable_commit('b', 'INSERT INTO old VALUES (1, 0, noise(200))');
 my $old = stable_commit('a', 'TRUNCATE old');
 my $anchor = stable_commit('a', 'UPDATE doc SET n = 1');
 stable_commit('a', "INSERT INTO t1 VALUES ($_)") foreach 2 .. 4;
