@@ -209,9 +209,10 @@ crosses_counter_change(const RpTrackedKey *t, const RpColumnMerge *merge)
 	}
 	for (const P2pKeySet *archive = archives; archive < archives + narchives; archive++)
 	{
-		for (uint32 i = archive->count;
-			 i-- > 0 && !p2p_keyversion_in_past(&archive->versions[i], newcomer);)
+		for (uint32 i = archive->count; i-- > 0;)
 		{
+			if (p2p_keyversion_in_past(&archive->versions[i], newcomer))
+				break;
 			if (is_across(&archive->versions[i], newcomer, merge))
 				return true;
 		}
