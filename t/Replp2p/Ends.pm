@@ -8,13 +8,13 @@ use warnings;
 use Exporter 'import';
 use PostgreSQL::Test::Utils qw(append_to_file);
 
-our @EXPORT = qw(may_end $SLOT_IS_MISSING $KEY_IS_OUTDATED);
+our @EXPORT = qw(may_end $SLOT_IS_MISSING $KEY_IS_LOST);
 
 # Capture ends like this on a server from a base backup, until its node has joined again.
 our $SLOT_IS_MISSING = qr/^capture: replication slot .* is missing/;
 
-# Gossip ends like this if the node has joined again after that backup, because the WAL has no key file.
-our $KEY_IS_OUTDATED = qr/^gossip: the key file of this node belongs to another node/;
+# Workers end like this if the key file is missing, or is of an earlier node. The WAL does not have that file.
+our $KEY_IS_LOST = qr/^(?:capture|gossip): the key file /;
 
 # Allow these ends in the whole test. A pattern is matched against the process and the reason, as in
 # "repair: could not read table" or "apply: signal 9".

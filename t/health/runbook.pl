@@ -12,7 +12,7 @@ use Replp2p::Ends;
 
 may_end(
 	$SLOT_IS_MISSING,
-	qr/^(?:capture|gossip): the key file /,
+	$KEY_IS_LOST,
 	qr/^(?:capture|gossip): could not create directory/,
 	qr/^capture: the change log of this node is missing/);
 

@@ -9,7 +9,7 @@ use Test::More;
 use Replp2p;
 use Replp2p::Ends;
 
-may_end(qr/^(?:capture|gossip): the key file /);
+may_end($KEY_IS_LOST);
 
 my $dsn = \&Replp2p::dsn;
 my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => "replp2p.dead_after = 3s\n", schema => <<'SQL');

@@ -8,7 +8,7 @@ use Replp2p::Cases;
 use Test::More;
 use Replp2p::Ends;
 
-may_end(qr/^(?:capture|gossip): the key file /);
+may_end($KEY_IS_LOST);
 
 cases([],
 	# DROP EXTENSION removes everything of the node. A new node in the same database sends nothing that was

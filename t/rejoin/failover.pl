@@ -10,7 +10,7 @@ use Replp2p;
 use Replp2p::Ledger;
 use Replp2p::Ends;
 
-may_end(qr/^(?:capture|gossip): the key file /, qr/^rejoin: no other member has invited/);
+may_end($KEY_IS_LOST, qr/^rejoin: no other member has invited/);
 
 my $conf = "replp2p.dead_after = 2\nmax_wal_senders = 6\nwal_retrieve_retry_interval = 100ms\n";
 my @servers = Replp2p->cluster('s0', conf => $conf);

@@ -8,7 +8,7 @@ use Replp2p::Cases;
 use Replp2p::Failover;
 use Replp2p::Ends;
 
-may_end($KEY_IS_OUTDATED);
+may_end($KEY_IS_LOST);
 
 cases([],
 	'A promoted standby that crashes at each step of its join publishes its unsent write once' => sub {

@@ -11,7 +11,7 @@ use Replp2p;
 use Replp2p::Ends;
 
 may_end(
-	qr/^(?:capture|gossip): the key file /,
+	$KEY_IS_LOST,
 	qr/^rejoin: (?:no other member has invited|the dsn does not connect)/);
 
 my $syncs = Replp2p->major >= 17;

@@ -11,7 +11,7 @@ use Replp2p;
 use Replp2p::Ledger;
 use Replp2p::Ends;
 
-may_end($SLOT_IS_MISSING, $KEY_IS_OUTDATED, qr/: signal 9/);
+may_end($SLOT_IS_MISSING, $KEY_IS_LOST, qr/: signal 9/);
 
 my $folder = $PostgreSQL::Test::Utils::tmp_check;
 my $conf = "replp2p.dead_after = 3\n";

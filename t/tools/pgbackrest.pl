@@ -8,7 +8,7 @@ use Replp2p;
 use Replp2p::Ledger;
 use Replp2p::Ends;
 
-may_end($SLOT_IS_MISSING, $KEY_IS_OUTDATED, qr/^rejoin: /);
+may_end($SLOT_IS_MISSING, $KEY_IS_LOST, qr/^rejoin: /);
 
 my $folder = $PostgreSQL::Test::Utils::tmp_check;
 my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => "replp2p.dead_after = 2\narchive_mode = on\n", schema => Replp2p::Ledger->schema . <<'SQL');
