@@ -8,7 +8,7 @@ use Replp2p::Cases;
 use Replp2p::Failover;
 use Replp2p::Ends;
 
-may_end($KEY_IS_LOST);
+may_end(qr/^gossip: the key file of this node belongs to another node/);
 
 cases([],
 	'A promoted standby that crashes at each step of its join publishes its unsent write once' => sub {
