@@ -38,7 +38,7 @@ sub release_image
 	return $ENV{IMAGE};
 }
 
-# Do what a user does who has got these sources, and has built their image.
+# Take the compose files and the image of some sources, as a user does after a build.
 sub sources_take
 {
 	my ($folder, $image) = @_;
