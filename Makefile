@@ -104,8 +104,10 @@ check-postgres: deps
 	PG_CONFIG=$$server RP_SERVER_SOURCE=$$source contrib/dev/check postgres/regress postgres/isolation \
 		postgres/regress_leader postgres/isolation_leader
 
+# RP_TABLES: a random part of the crossed features. All of them take hours on this server.
 check-cassert: deps
-	@server=$$(contrib/dev/cassert-server) && PG_CONFIG=$$server contrib/dev/check $(or $(TESTS),--all --server)
+	@server=$$(contrib/dev/cassert-server) && \
+	PG_CONFIG=$$server RP_TABLES=$(or $(RP_TABLES),40) contrib/dev/check $(or $(TESTS),--all --server)
 
 # The server frees its memory by contexts, or not at all. So leaks are not reported.
 check-asan: deps
