@@ -113,7 +113,7 @@ sub return_to_release
 {
 	my ($g, $name, $other) = @_;
 	my @files = glob $g->node($name)->data_dir . '/replp2p/*/{terms,votes}';
-	my $has_leader = grep { /terms$/ } @files;
+	my $has_leader = has_leader($g, $other);
 
 	$g->sync;
 	$g->sql($other, "COMMENT ON TABLE t IS '$name votes'");
