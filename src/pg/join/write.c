@@ -122,9 +122,10 @@ settings_pin(void)
 		{"max_parallel_maintenance_workers", psprintf("%d", rp_join_workers)},
 	};
 
+	/* GUC_ACTION_SAVE must not follow a SET of pg_dump's script on the same level */
 	for (size_t i = 0; i < lengthof(settings); i++)
 		(void) set_config_option(settings[i][0], settings[i][1], PGC_SUSET, PGC_S_SESSION,
-								 GUC_ACTION_SAVE, true, 0, false);
+								 GUC_ACTION_LOCAL, true, 0, false);
 	rp_usual_settings_take();
 }
 
