@@ -336,19 +336,35 @@ $g->ddl(<<'SQL');
 CREATE TABLE shown (id text PRIMARY KEY, u int UNIQUE, n numeric, p pair);
 INSERT INTO shown SELECT i, i FROM generate_series(10, 3000) i;
 SQL
-$g->sql_all('SELECT replp2p.pause_apply()');
-$g->sql($_, "INSERT INTO shown VALUES ('key of $_', 1, 1.5, '(1,sad)')") foreach 'a', 'b';
-$g->sql_all('SELECT replp2p.resume_apply()');
-$g->sync;
-my $image = pack 'H*', $g->sql('b', q{SELECT encode(image, 'hex') FROM replp2p.displaced_rows});
-my $keyless = $image =~ s/[bt]\x08key of a/n/r;
-isnt($keyless, $image, 'a row is displaced');
+
+# Let a row of a be displaced. Return its image on b, and that image without a key.
+sub displaced_image
+{
+	my ($u) = @_;
+
+	$g->write_at_once(map { $_ => "INSERT INTO shown VALUES ('key $u of $_', $u, 1.5, '(1,sad)')" } 'a', 'b');
+	$g->sync;
+	my $image = pack 'H*', $g->sql('b', q{SELECT encode(image, 'hex') FROM replp2p.displaced_rows});
+	my $keyless = $image =~ s/[bt]\x0akey $u of a/n/r;
+	isnt($keyless, $image, 'a row is displaced');
+	return ($image, $keyless);
+}
 
 sub image_set
 {
 	return q{UPDATE replp2p.displaced_rows SET image = '\x} . unpack('H*', $_[0]) . "'";
 }
 
+# This comes first: apply can meet any of the images below, and logs the same error only once.
+my ($image, $keyless) = displaced_image(1);
+my $logged = -s $g->node('b')->logfile;
+
+$g->sql('b', image_set($keyless) . '; DELETE FROM shown WHERE u = 1');
+ok($g->node('b')->wait_for_log(qr/Its key is incomplete/, $logged), 'a row without its key does not return');
+$g->sql('b', image_set($image));
+ok($g->eventually('b', 'SELECT count(*) = 0 FROM replp2p.displaced_rows'), 'with its key, it returns');
+
+($image, $keyless) = displaced_image(2);
 my @images = ($keyless, "$image\0", map {
 	my $bytes = $image;
 	substr($bytes, rand length $bytes, pick(0, 1, 1, 1, 2)) = pick('', 'n', 'u', '-', 't', 'b', chr rand 256);
@@ -357,11 +373,6 @@ my @images = ($keyless, "$image\0", map {
 some_refused('images', qr/malformed image/, 'SET replp2p.replicate_ddl = off', map {
 	(image_set($_), q{SELECT count(*) FROM replp2p.verify('shown')})
 } @images);
-
-my $logged = -s $g->node('b')->logfile;
-
-$g->sql('b', image_set($keyless) . '; DELETE FROM shown WHERE u = 1');
-ok($g->node('b')->wait_for_log(qr/Its key is incomplete/, $logged), 'a row without its key does not return');
 $g->sql('b', image_set($image));
 goes_on('images');
 
