@@ -207,6 +207,12 @@ sub group
 	{
 		$self->turn_is_free($_) foreach @$names;
 	}
+	# a link to a node that was still joining opens only after its backoff
+	foreach my $name (@$names > 2 ? @$names : ())
+	{
+		$self->eventually($name, 'SELECT count(*) = 0 FROM replp2p.stat_links WHERE NOT (connected OR cut)')
+		  or confess "$name lacks a link";
+	}
 	# so that each node can lose its state at once, and each other one can be its sponsor
 	foreach my $name (@$names[ 1 .. $#$names ])
 	{

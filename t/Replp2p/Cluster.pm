@@ -48,10 +48,14 @@ sub new
 # Return the number of clusters that were made since the last remove_all().
 sub count { return scalar @clusters }
 
+# The parent calls this at the end of a test. Its own version bails out if a server has crashed, and leaves
+# the other servers running.
+sub teardown_node { return $_[0]->stop('immediate', fail_ok => 1) }
+
 # Stop all clusters. Their logs stay.
 sub remove_all
 {
-	$_->stop('immediate', fail_ok => 1) foreach splice @clusters;    # a server may have crashed
+	$_->teardown_node foreach splice @clusters;
 	$removals++;
 	$copies = 0;
 }

@@ -64,7 +64,6 @@ is($g->sql('a', q{SELECT relation, count(*), count(row) FROM replp2p.verify() GR
 # The server of b accepts no connection, but its links stay.
 my $postmaster = (slurp_file($g->node('b')->data_dir . '/postmaster.pid') =~ /^(\d+)/)[0];
 my $now = $g->sql('c', 'SELECT now()');
-$g->eventually('a', 'SELECT count(*) = 2 FROM replp2p.stat_links WHERE connected') or die 'a lacks a link';
 kill 'STOP', $postmaster;
 my $creator = $g->psql('a', "CREATE ROLE clerk;\n");
 my $is_asked = eval { $g->eventually('c', "SELECT count(*) > 0 FROM pg_stat_activity WHERE application_name = 'replp2p' AND backend_start > '$now'") };

@@ -100,7 +100,6 @@ cases([],
 
 		elsewhere($g, $_, 'CREATE ROLE twin') foreach qw(a c);
 		$g->set('a', 'replp2p.unreachable_peers', 'c');
-		$g->eventually('b', 'SELECT count(*) = 2 FROM replp2p.stat_links WHERE connected') or die 'b lacks a link';
 		like(error_of($g, 'a', 'GRANT SELECT ON t TO twin'), qr/node "c" has an unrelated role/, 'b passes the question on');
 
 		$g->node('c')->stop;
