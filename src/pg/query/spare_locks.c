@@ -24,6 +24,7 @@
 #include "catalog/index.h"
 #include "catalog/objectaddress.h"
 #include "catalog/pg_class.h"
+#include "commands/sequence.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
@@ -88,6 +89,10 @@ lock_release(const LOCKTAG *tag)
 				elog(ERROR, "could not release a lock of this transaction");
 		}
 	}
+	/* setval() and nextval() remember that they have locked a sequence in this transaction */
+	if (tag->locktag_type == LOCKTAG_RELATION &&
+		get_rel_relkind(tag->locktag_field2) == RELKIND_SEQUENCE)
+		ResetSequenceCaches();
 }
 
 void
