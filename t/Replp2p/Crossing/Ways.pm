@@ -564,12 +564,12 @@ sub feed
 {
 	my ($x, @cells) = @_;
 	my $g = $x->group;
-	my $partner = $x->partner;
 	my @tables = grep { !feed_detour($_) } tables_of(@cells);
 	my $feeds = sub { join '', map { "SELECT replp2p.$_[0]_table('$_[1]', $_);\n" } "'marker'", map { $_->feeds } @tables };
 	my $comparisons = 'SELECT table_name, started FROM replp2p_feeds.tables';
 
-	$g->sql_all('SELECT replp2p.resume_apply()');    # the definitions are schema changes
+	$g->sql_all('SELECT replp2p.resume_apply()');    # the partner's role and the definitions are schema changes
+	my $partner = $x->partner;
 	$x->finish($x->start('a', "BEGIN; SELECT replp2p.add_partner('partner', role => 'partner');\n" . $feeds->('send', 'partner') . 'COMMIT'));
 	$x->settle;
 	$x->finish($x->start('partner', "BEGIN; SELECT replp2p.add_partner('group', dsn => '@{[ partner_dsn($g, 'partner') ]}');\n"
