@@ -19,6 +19,7 @@
 #include "utils/rel.h"
 
 #include "rows/generated.h"
+#include "server/compat_values.h"
 
 /* Return whether `store` has the same value as the local row in column a. */
 static bool
