@@ -38,6 +38,7 @@
 #   make dist                                             the release for PGXN, a zip file
 #
 # All but the first two lines work on a bare Debian: they install what is missing.
+# Only check-apps needs more: Node.js 26.
 
 OURS = check check-long check-full check-update check-tools check-apps check-postgres check-cassert check-asan check-valgrind coverage matrix demo demo-stop lint deps unit bench \
 	fuzz sim sim-plants sim-terms sim-parallel sim-gossip torture deb dist docs mixed format lint-deps long-deps full-deps compile_commands.json

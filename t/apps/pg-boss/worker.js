@@ -1,7 +1,7 @@
 // An instance that sends jobs and runs them. With the argument "start", it only starts pg-boss.
-const { existsSync } = require('fs')
-const { setTimeout } = require('timers/promises')
-const PgBoss = require('pg-boss')
+const { existsSync } = require('node:fs')
+const { setTimeout } = require('node:timers/promises')
+const { PgBoss } = require('pg-boss')
 
 const { DB_HOST, DB_PORT, RP_STOP } = process.env
 const boss = new PgBoss({ host: DB_HOST, port: DB_PORT, database: 'postgres', user: 'app' })
@@ -12,10 +12,10 @@ async function send () {
 
 // Run the next job, and return whether there was one.
 async function run () {
-  const job = await boss.fetch('mail')
+  const [job] = await boss.fetch('mail')
   if (!job) return false
   console.log('ran', job.id)
-  await boss.complete(job.id)
+  await boss.complete('mail', job.id)
   return true
 }
 
@@ -36,6 +36,7 @@ async function work () {
 
 boss.on('error', error => console.log(error.message))
 boss.start().then(async () => {
+  await boss.createQueue('mail')
   if (process.argv[2] !== 'start') await work()
   process.exit(0)
 })
