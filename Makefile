@@ -245,9 +245,10 @@ $(FOLDERS):
 	@$(MKDIR_P) $@
 endif
 
-# the headers of this version are no valid C23, which newer compilers expect
+# C23, under the name that GCC 12 knows, too. The server's headers of version 15 are no valid C23.
+override CFLAGS += -std=gnu2x
 ifeq ($(MAJORVERSION),15)
-override CFLAGS += -std=gnu17
+$(PG_OBJS) $(PRECOMPILED).gch: private override CFLAGS += -std=gnu17
 endif
 
 # The tests and the demo build in a third of the time, with QUICK="-O1 -g0" for example. These options

@@ -215,7 +215,7 @@ sub links_make
 	my ($group) = @_;
 	my $wires = "$option{work}/links";
 
-	-x $wires || system('gcc', '-std=gnu11', '-O2', '-o', $wires, dirname(__FILE__) . '/../torture/links.c') == 0
+	-x $wires || system('gcc', '-O2', '-o', $wires, dirname(__FILE__) . '/../torture/links.c') == 0
 		or die "gcc failed\n";
 	return $group->{links} = Torture::Links->new($wires, $group->{clusters});
 }

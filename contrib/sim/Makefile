@@ -28,7 +28,7 @@ CORE := $(TOP)/src/core
 BUILD := build
 
 WARNINGS = -Wall -Wextra -Wconversion -Wmissing-prototypes -Werror
-CFLAGS = -std=gnu11 -O2 -g $(WARNINGS) -I$(CORE)
+CFLAGS = -std=gnu2x -O2 -g $(WARNINGS) -I$(CORE)
 CORE_OBJECTS := $(patsubst $(CORE)/%.c,$(BUILD)/core/%.o,$(sort $(wildcard $(CORE)/*.c)))
 SIM_OBJECTS := $(patsubst %.c,$(BUILD)/sim_objects/%.o,$(sort $(wildcard *.c)))
 EXHAUSTIVE_OBJECTS := $(patsubst exhaustive/%.c,$(BUILD)/exhaustive_objects/%.o,\
@@ -41,7 +41,7 @@ all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/swim $(BUILD
 		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids $(BUILD)/hold
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
-	@$(CC) -std=c11 -O2 -g $(WARNINGS) -MMD -MP -c $< -o $@
+	@$(CC) -std=c2x -O2 -g $(WARNINGS) -MMD -MP -c $< -o $@
 
 $(BUILD)/sim_objects/%.o: %.c Makefile | $(FOLDERS)
 	@$(CC) $(CFLAGS) -MMD -MP -c $< -o $@

@@ -2,7 +2,7 @@
  * p2p_types.h
  *	  The basic types of the core: node id, origin, dot, stamp, version, status.
  *
- * The core is pure C11. It uses no PostgreSQL header, clock, socket, file, malloc or random number.
+ * The core is pure C23. It uses no PostgreSQL header, clock, socket, file, malloc or random number.
  * Time, randomness and memory are arguments. Functions that read bytes from a network or a disk
  * never assert anything about them. They return a P2pStatus.
  */

@@ -1,7 +1,7 @@
 # t/core/Makefile: unit tests of src/core, as `make -C t/core check`.
 #
 # Every t/core/test_*.c is one cmocka program, linked with all of src/core. All
-# is built as C11 with the warnings of the core and under ASan and UBSan, into
+# is built as C23 with the warnings of the core and under ASan and UBSan, into
 # t/core/build. Nothing of the server is on the include path.
 
 CC = gcc
@@ -9,7 +9,7 @@ TOP := ../..
 CORE := $(TOP)/src/core
 BUILD := build
 
-CORE_CFLAGS = -std=c11 -g -O1 -fno-omit-frame-pointer \
+CORE_CFLAGS = -std=c2x -g -O1 -fno-omit-frame-pointer \
 	-Wall -Wextra -Wconversion -Wmissing-prototypes -Werror
 SANITIZE = -fsanitize=address,undefined -fno-sanitize-recover=all
 LIBS = -lcmocka -lsodium

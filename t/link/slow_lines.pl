@@ -12,7 +12,7 @@ use Torture::Links;
 my $folder = PostgreSQL::Test::Utils::tempdir;
 my $TABLE = 'CREATE TABLE t (id int PRIMARY KEY)';
 
-system_or_bail(qw(cc -std=gnu11 -O1 -o), "$folder/links", 'contrib/torture/links.c');
+system_or_bail(qw(cc -O1 -o), "$folder/links", 'contrib/torture/links.c');
 system_or_bail(qw(cc -shared -fPIC -o), "$folder/slow_lookup.so", 't/link/slow_lookup.c', '-ldl');
 
 # Return SQL by which all nodes reach a node over the wires between it and another one.

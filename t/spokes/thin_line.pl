@@ -13,7 +13,7 @@ use Torture::Links;
 
 my $g = Replp2p->group([qw(a x)], hubs => { x => 'a' }, schema => 'CREATE TABLE t (id int PRIMARY KEY, v bytea)');
 my $program = $g->node('a')->basedir . '/links';
-system_or_bail('cc', '-std=gnu11', '-O1', '-o', $program, 'contrib/torture/links.c');
+system_or_bail('cc', '-O1', '-o', $program, 'contrib/torture/links.c');
 my $links = Torture::Links->new($program, [ $g->nodes ]);
 my $dsn = $g->dsn_of('a') =~ s/port=\d+/'port=' . $links->port('x', 'a')/er;
 
