@@ -802,10 +802,9 @@ sub restart
 sub lose_slot
 {
 	my ($self, $name, $before) = @_;
-	my $launcher = $self->pid($name, 'launcher');
+	my $launcher = $self->suspend($name, 'launcher');
 
 	may_end($SLOT_IS_MISSING);
-	kill 'STOP', $launcher;
 	$self->sql($name, 'SELECT pg_terminate_backend(pid, 60000) FROM replp2p.stat_capture');
 	ref $before ? $before->() : $self->sql($name, $before) if $before;
 	$self->sql($name, q{SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE plugin = 'replp2p'});
@@ -851,6 +850,23 @@ sub pid
 
 	$self->eventually($name, "SELECT ($query) IS NOT NULL");
 	return $self->sql($name, $query);
+}
+
+# Stop a worker of a node with SIGSTOP while it sleeps, and return its pid. At any other moment it may hold
+# an LWLock, and would then stop the other workers, too.
+sub suspend
+{
+	my ($self, $name, $kind) = @_;
+	my $pid = $self->pid($name, $kind);
+
+	$self->wait_until(sub {
+		kill 'STOP', $pid;
+		$self->wait_until(sub { slurp_file("/proc/$pid/stat") =~ /\) T / }) or confess "$kind does not stop on $name";
+		return 1 if $self->sql($name, "SELECT wait_event_type NOT IN ('LWLock', 'IO') FROM pg_stat_activity WHERE pid = $pid") eq 't';
+		kill 'CONT', $pid;
+		return 0;
+	}) or confess "$kind does not sleep on $name";
+	return $pid;
 }
 
 # Wait until a process of a node has stopped at a crash point, and return its pid.

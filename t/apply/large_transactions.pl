@@ -99,8 +99,7 @@ ends('a tombstone of another origin', 0);
 pause($g, 'a', 'b');
 large("INSERT INTO t VALUES (22, 'a')");
 stored($g, 'b', 'a');
-my $capture = $g->pid('b', 'capture');
-kill 'STOP', $capture;
+my $capture = $g->suspend('b', 'capture');
 $g->sql('b', "INSERT INTO t VALUES (22, 'b'); DELETE FROM t WHERE id = 22; SELECT replp2p.resume_apply()");
 ok($g->eventually('b', "SELECT count(*) > 0 FROM $WORKERS AND backend_xid IS NOT NULL") && $g->waits_for_capture('b'),
 	'a local delete is not decoded yet');

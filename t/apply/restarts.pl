@@ -64,8 +64,7 @@ cases([qw(a b c)],
 		$session->query_safe('BEGIN; SELECT v FROM t WHERE id = 2 FOR UPDATE');
 
 		my $batches = $g->sql('a', 'SELECT captured_batches FROM replp2p.stat_capture');
-		my $capture = $g->pid('a', 'capture');
-		kill 'STOP', $capture;
+		my $capture = $g->suspend('a', 'capture');
 		$g->sql('a', 'BEGIN; DELETE FROM t WHERE id = 1; TRUNCATE emptied; COMMIT');
 		$g->sql('a', "UPDATE t SET v = 'later' WHERE id = 2");
 		kill 'CONT', $capture;

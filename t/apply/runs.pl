@@ -44,8 +44,7 @@ $g->sql('a', "INSERT INTO t SELECT x, 'a', repeat(x::text, 1000 * (x / 999)) FRO
 $g->sql('b', "INSERT INTO t SELECT x, 'b late' FROM generate_series(200, 210) x; DELETE FROM t WHERE id BETWEEN 300 AND 310");
 $g->sql('b', 'SELECT replp2p.current_token()');
 # and keys that b deletes while capture is stopped
-my $pid = $g->sql('b', 'SELECT pid FROM replp2p.stat_capture');
-kill 'STOP', $pid;
+my $pid = $g->suspend('b', 'capture');
 $g->sql('b', 'DELETE FROM t WHERE id BETWEEN 400 AND 410');
 $g->sql('b', 'SELECT replp2p.resume_apply()');
 ok($g->waits_for_capture('b'), 'apply waits for what is not decoded');
@@ -123,8 +122,7 @@ $client->query_safe('BEGIN; SELECT FROM other WHERE id = 1 FOR UPDATE');
 $g->sql('b', 'SELECT replp2p.resume_apply()');
 ok($g->eventually('b', "SELECT count(*) = 1 FROM pg_stat_activity WHERE application_name = 'replp2p apply' AND wait_event_type = 'Lock'"),
 	'apply waits for a client');
-$pid = $g->sql('b', 'SELECT pid FROM replp2p.stat_capture');
-kill 'STOP', $pid;
+$pid = $g->suspend('b', 'capture');
 $g->sql('b', "INSERT INTO late VALUES (40, 'b'); DELETE FROM late WHERE id = 40");
 $client->query_safe('COMMIT');
 $client->quit;

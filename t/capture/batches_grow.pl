@@ -49,8 +49,7 @@ my $many = 3000;
 sub many_at_once
 {
 	my ($transactions) = captured();
-	my $capture = $g->pid('a', 'capture');
-	kill 'STOP', $capture;
+	my $capture = $g->suspend('a', 'capture');
 	commits($many);
 	kill 'CONT', $capture;
 	$g->eventually('a', "SELECT captured_transactions = $transactions + $many FROM replp2p.stat_capture");

@@ -102,8 +102,7 @@ cases([],
 		$g->sql('a', 'SELECT replp2p.current_token()');
 		$g->eventually('a', "SELECT confirmed_lsn >= '$lsn' FROM replp2p.stat_capture") or die 'capture does not confirm its slot';
 
-		my $pid = $g->pid('a', 'capture');
-		kill 'STOP', $pid;
+		my $pid = $g->suspend('a', 'capture');
 		$small->query_safe('BEGIN; INSERT INTO t VALUES (1)');
 		$load->query_safe(q{INSERT INTO big VALUES (3, repeat('x', 1200000))});
 		$small->query_safe('INSERT INTO t VALUES (2); COMMIT');

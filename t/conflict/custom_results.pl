@@ -25,11 +25,6 @@ cases([qw(a b)],
 		$g->sql('a', "SELECT replp2p.set_column_merge('m', 'n', 'max')");
 		$g->sync;
 
-		my sub capture_pid
-		{
-			return $g->sql($_[0], 'SELECT pid FROM replp2p.stat_capture');
-		}
-
 		# On a, `seen` is decoded and `unseen` is not when b's change arrives. That change has seen neither.
 		my sub undecoded
 		{
@@ -40,8 +35,7 @@ cases([qw(a b)],
 			$g->sql('a', $seen);
 			$g->captured('a');
 			$g->sql('b', $on_b);
-			my $pid = capture_pid('a');
-			kill 'STOP', $pid;
+			my $pid = $g->suspend('a', 'capture');
 			$g->sql('a', $unseen);
 			$g->sql('a', 'SELECT replp2p.resume_apply()');
 			ok($g->waits_for_capture('a'), "$what: apply waits for capture");

@@ -42,8 +42,7 @@ $shop->ddl(q{ALTER TABLE odd ADD code int UNIQUE; INSERT INTO sale VALUES (1); S
 flow($hq, 'shop', $shop, 'hq', 'odd');
 $hq->ddl(q{CREATE ROLE away; SELECT replp2p.add_partner('away', role => 'away'), replp2p.receive_table('away', 'unsent');}
 	  . q{SELECT replp2p.add_partner('wrong', dsn => 'host=127.0.0.1 port=1 dbname=x user=x'), replp2p.send_table('wrong', 'price')});
-my $launcher = $new->pid('n', 'launcher');
-kill 'STOP', $launcher;
+my $launcher = $new->suspend('n', 'launcher');
 $new->ddl(q{CREATE ROLE away; CREATE TABLE t (id int PRIMARY KEY); SELECT replp2p.add_partner('away', role => 'away'), replp2p.receive_table('away', 't')});
 ok(feed_state($hq, 'a', 'failing', q{partner = 'wrong'}), 'a partner cannot be reached');
 is($hq->sql('a', q{SELECT count(*) FROM replp2p.health() WHERE check_name = 'feeds' AND status <> 'OK' AND now() - since < '29 s'}), 0,

@@ -341,8 +341,7 @@ $g->sql('b', 'DELETE FROM summed WHERE id = 4');
 ok($g->wait_until(sub { -e $g->node('b')->data_dir . '/replp2p/stopped_at_displaced_before_return' }), 'a row is returning');
 $g->sql('b', "TRUNCATE plain; INSERT INTO plain VALUES (31, 31, 'b'); UPDATE kept SET v = 'settled' WHERE id = 1");
 $g->captured('b');
-my $capture = $g->pid('b', 'capture');
-kill 'STOP', $capture;
+my $capture = $g->suspend('b', 'capture');
 kill 'CONT', $g->pid('e', 'join');
 ok($g->eventually('b', "SELECT count(*) = 1 FROM pg_stat_activity WHERE query ~* '^call replp2p.exchange' AND backend_xmin IS NOT NULL"),
 	'e takes its snapshot');

@@ -239,8 +239,7 @@ cases([qw(a b)],
 			qr/renamed during the statement/, 'a scan stays with its table');
 
 		# The donor renames the schemas just before the fill.
-		$health = $g->pid('a', 'health');
-		kill 'STOP', $health;
+		$health = $g->suspend('a', 'health');
 		$g->sql('b', "SELECT replp2p.set_placement('s1.t', nodes => '{a,b}')");
 		$g->eventually('a', "SELECT count(*) = 1 FROM replp2p.placements p WHERE p::text ~ 'copying'") or die;
 		$g->sql('a', 'SELECT replp2p.pause_apply()');

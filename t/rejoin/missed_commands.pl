@@ -35,7 +35,7 @@ cases([],
 		# Let it happen between two intervals of gossip.
 		$g->eventually('b', q{SELECT count(*) > 0 FROM replp2p.health() WHERE node_name = 'a' AND status = 'CRITICAL'}) or die;
 		$g->set('b', 'replp2p.gossip_interval', '1min');
-		kill 'STOP', my $apply = $g->pid('b', 'apply');
+		my $apply = $g->suspend('b', 'apply');
 		my $rejoin = $g->psql('a', "SELECT replp2p.rejoin();\n");
 		$g->eventually('b', q{SELECT count(*) > 0 FROM replp2p.membership WHERE change = 'f'}) or die;
 		kill 'CONT', $apply;

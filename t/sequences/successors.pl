@@ -96,8 +96,7 @@ cases([],
 		is(gone_back('b', 'restored'), '', 'a restored backup continues after the values of its predecessor');
 
 		# Only the database itself knows these values.
-		my $health = $g->pid('b', 'health');
-		kill 'STOP', $health;
+		my $health = $g->suspend('b', 'health');
 		$g->sql('b', "SELECT count(nextval('slow') + nextval('down') + nextval('pool')) FROM generate_series(1, 100000)");
 		draw('b', 'restored');
 		$g->sync;

@@ -30,7 +30,7 @@ is($g->sql('a', 'SELECT v FROM t WHERE id = 3'), 'late', 'the later update stand
 # Frozen before capture has read the commit.
 $g->sql_all('SELECT replp2p.pause_apply()');
 $g->sql('b', "UPDATE t SET v = 'earlier' WHERE id = 3");
-kill 'STOP', $g->pid('a', 'capture');
+$g->suspend('a', 'capture');
 $g->sql('a', "UPDATE t SET v = 'not captured' WHERE id = 3");
 $g->sql('a', 'VACUUM (FREEZE) t');
 $g->sql('a', 'SELECT replp2p.resume_apply()');

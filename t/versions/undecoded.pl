@@ -25,11 +25,6 @@ INSERT INTO t SELECT x, 'start' FROM generate_series(1, 20) x;
 SQL
 $g->sync;
 
-sub capture_pid
-{
-	return $g->sql($_[0], 'SELECT pid FROM replp2p.stat_capture');
-}
-
 # Run `early` on a. Then run `late` on b while capture is stopped there. Both nodes must end with
 # the later change.
 sub race
@@ -39,8 +34,7 @@ sub race
 	$g->sql('b', 'SELECT replp2p.pause_apply()');
 	$g->sql('a', 'SELECT replp2p.pause_apply()');
 	$g->sql('a', $early);
-	my $pid = capture_pid('b');
-	kill 'STOP', $pid;
+	my $pid = $g->suspend('b', 'capture');
 	$g->sql('b', $late);
 	$g->sql('b', "SELECT replp2p.resume_apply()");
 	ok($g->waits_for_capture('b'), "$what: apply waits for capture");
@@ -76,8 +70,7 @@ if (Replp2p::major() < 18)
 }
 
 # nothing of that table is undecoded, so apply does not wait
-my $pid = capture_pid('b');
-kill 'STOP', $pid;
+my $pid = $g->suspend('b', 'capture');
 $g->sql('b', "INSERT INTO t VALUES (50, 'x')");
 $g->sql('a', "INSERT INTO other VALUES (1, 'one')");
 ok($g->eventually('b', 'SELECT count(*) = 1 FROM other'), 'an insert into another table does not wait for capture');
@@ -86,8 +79,7 @@ $g->sync;
 $g->same('other');
 
 # Nor does it wait for updates that could have changed a key, but have not.
-$pid = capture_pid('b');
-kill 'STOP', $pid;
+$pid = $g->suspend('b', 'capture');
 $g->sql('b', "UPDATE t SET v = 'y' WHERE id = 50; UPDATE other SET id = id; INSERT INTO other VALUES (1) ON CONFLICT (id) DO UPDATE SET id = 1");
 $g->sql('a', "INSERT INTO t VALUES (51, 'a'); INSERT INTO other VALUES (51, 'a')");
 ok($g->eventually('b', 'SELECT count(*) = 1 FROM other WHERE id = 51'), 'an update that keeps its key holds up no insert');
@@ -108,9 +100,8 @@ foreach my $case ([ 1000, 'other keys', 't', 1 ], [ 2000, 'a row of a run', 't',
 	$g->sql($_, 'SELECT replp2p.pause_apply()') foreach 'a', 'b';
 	$g->sql('a', "BEGIN; INSERT INTO t SELECT generate_series($id, $id + 20); INSERT INTO counted VALUES ($id, 1);
 		INSERT INTO bag VALUES ($id); INSERT INTO t VALUES ($id + 30); INSERT INTO last VALUES (1); COMMIT");
-	$pid = capture_pid('b');
 	$g->captured('b');
-	kill 'STOP', $pid;
+	$pid = $g->suspend('b', 'capture');
 	$g->sql('b', "INSERT INTO $table VALUES ($deleted, '0'); DELETE FROM t WHERE id = $deleted; DELETE FROM counted WHERE id = $deleted;
 		DELETE FROM bag; SELECT replp2p.resume_apply()");
 	ok($g->waits_for_capture('b'), "deletes of $what: apply waits for capture");
@@ -127,8 +118,7 @@ foreach my $case ([ 1000, 'other keys', 't', 1 ], [ 2000, 'a row of a run', 't',
 # (t/versions/clock_behind.pl has the other case, a commit after the note.)
 $g->sql('a', "INSERT INTO other VALUES (2, 'two')");
 $g->sync;
-$pid = capture_pid('b');
-kill 'STOP', $pid;
+$pid = $g->suspend('b', 'capture');
 $g->sql('b', "DELETE FROM other WHERE id = 2");
 $g->sql('a', "UPDATE other SET v = 'later by the clock' WHERE id = 2");
 ok($g->waits_for_capture('b'), 'a change later by the clock meets an undecoded delete');
@@ -141,8 +131,7 @@ is($g->sql('a', 'SELECT v FROM other WHERE id = 2'), 'later by the clock',
 # Apply has written one row, and waits for capture because of another.
 $g->sql('a', "INSERT INTO other VALUES (5, 'five'), (6, 'six')");
 $g->sync;
-$pid = capture_pid('b');
-kill 'STOP', $pid;
+$pid = $g->suspend('b', 'capture');
 $g->sql('b', "UPDATE other SET v = 'b' WHERE id = 6");
 $g->sql('a', "BEGIN; UPDATE other SET v = 'a' WHERE id = 5; UPDATE other SET v = 'a' WHERE id = 6; COMMIT");
 ok($g->waits_for_capture('b'), 'apply waits for capture again');
