@@ -811,7 +811,8 @@ sub lose_slot
 	kill 'CONT', $launcher;
 }
 
-# Wait until a node that was started accepts connections and captures changes.
+# Wait until a node that was started accepts connections and captures changes. After a crash, call crashed_at()
+# or crash() first.
 sub up
 {
 	my ($self, $name) = @_;
@@ -874,6 +875,22 @@ sub stopped_at
 {
 	my ($self, $name, $point) = @_;
 	return $self->node($name)->stopped_at($point);
+}
+
+# Wait until a process of a node has exited at a crash point, and the server has noticed it.
+sub crashed_at
+{
+	my ($self, $name, $point) = @_;
+	$self->node($name)->crashed_at($point);
+}
+
+# Kill a process of a node, and wait until the server has noticed it.
+sub crash
+{
+	my ($self, $name, $pid) = @_;
+
+	kill 'KILL', $pid;
+	$self->node($name)->crashed($pid);
 }
 
 # Change a reloadable setting on a node, or reset it if value is undefined. If the setting cuts links, wait until

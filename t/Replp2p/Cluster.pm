@@ -187,12 +187,24 @@ sub wait_until
 sub stopped_at
 {
 	my ($self, $point) = @_;
-	my $marker = $self->data_dir . "/replp2p/stopped_at_$point";
-	my $pid;
+	return $self->_pid_in_marker("stopped_at_$point");
+}
 
-	wait_until(sub { -e $marker && (($pid) = slurp_file($marker) =~ /^(\d+)\n/) })
-	  or confess 'no process of ' . $self->name . " stops at $point";
-	return $pid;
+# Wait until a process has exited at a crash point, and then as crashed() does.
+sub crashed_at
+{
+	my ($self, $point) = @_;
+	$self->crashed($self->_pid_in_marker("crashed_at_$point"));
+}
+
+# Wait until the postmaster has noticed the crash of a process. Until then, the server still answers, and
+# seems to have recovered. The kept session could answer even later, so it ends.
+sub crashed
+{
+	my ($self, $pid) = @_;
+
+	wait_until(sub { !kill(0, $pid) }) or confess "process $pid of " . $self->name . ' does not end';
+	$self->disconnect;
 }
 
 # End the kept session.
@@ -209,6 +221,18 @@ foreach my $method (qw(stop kill9 restart reload))
 		$_[0]->disconnect;
 		goto &{ PostgreSQL::Test::Cluster->can($method) };
 	};
+}
+
+# Wait until a process has left this marker at a crash point, and return its pid.
+sub _pid_in_marker
+{
+	my ($self, $name) = @_;
+	my $marker = $self->data_dir . "/replp2p/$name";
+	my $pid;
+
+	wait_until(sub { -e $marker && (($pid) = slurp_file($marker) =~ /^(\d+)\n/) })
+	  or confess 'no process of ' . $self->name . " leaves the marker $name";
+	return $pid;
 }
 
 # Return the kept session, or a new one if that has ended or is in another database.

@@ -162,7 +162,7 @@ my $offset = -s $g->node('b')->logfile;
 $g->set('b', 'replp2p.crash_point', 'apply_group_before_commit');
 $g->node('b')->wait_for_log(qr/parameter "replp2p.crash_point" changed/, $offset);
 eval { resume('b', 'a') };	# apply may reach the point before the call returns
-$g->node('b')->wait_for_log(qr/crash point apply_group_before_commit\n.*reinitializing/s, $offset);
+$g->crashed_at('b', 'apply_group_before_commit');
 $g->up('b');
 $g->set('b', 'replp2p.crash_point', undef);
 ok(caught_up('b', 'a'), 'death: it goes on by itself');

@@ -133,11 +133,9 @@ foreach my $point (qw(apply_group_before_commit apply_after_commit later))
 	}
 	else
 	{
-		my $offset = -s $g->node('b')->logfile;
-
 		$g->set('b', 'replp2p.crash_point', $point);
 		$g->node('b')->psql('postgres', 'SELECT replp2p.resume_apply()');
-		$g->node('b')->wait_for_log(qr/reinitializing/, $offset);
+		$g->crashed_at('b', $point);
 		$g->up('b');
 		$g->set('b', 'replp2p.crash_point', undef);
 	}

@@ -119,8 +119,7 @@ cases([],
 			ok($g->eventually('b', 'SELECT count(*) = 2 FROM t'), 'b has the transaction before it is durable');
 		}
 
-		kill 'KILL', $pid;
-		$g->wait_until(sub { $g->node('a')->log_text =~ /all server processes terminated/ });
+		$g->crash('a', $pid);
 		$g->up('a');
 		$g->sql('a', 'INSERT INTO t VALUES (3)');
 		ok($g->eventually('b', 'SELECT count(*) = 3 FROM t'), 'a continues the log that b has');

@@ -137,12 +137,10 @@ sub stop_served_invalidated
 sub lose_tail
 {
 	my ($pid) = @_;
-	my $logged = -s $g->node('a')->logfile;
 
 	unlink $crashed;
 	kill 'CONT', $pid;
-	# until the postmaster has ended the other processes, the server still answers
-	$g->wait_until(sub { slurp_file($g->node('a')->logfile, $logged) =~ /all server processes terminated/ });
+	$g->crashed_at('a', 'own_tail_lost');
 	$g->up('a');
 }
 
@@ -293,7 +291,6 @@ sub random_write
 	return;
 }
 
-my $lost = 0;
 foreach my $round (1 .. $ROUNDS)
 {
 	unlink $crashed;
@@ -303,11 +300,10 @@ foreach my $round (1 .. $ROUNDS)
 		random_write('b') if rand() < 0.5;
 		return -e $crashed;
 	});
-	$lost++ if -e $crashed;
 	random_write('b') foreach 1 .. int rand 3;
+	$g->crashed_at('a', 'own_tail_lost');
 	$g->up('a');
 }
-is($lost, $ROUNDS, "a has lost its tail $ROUNDS times");
 all_is_well('random writes');
 
 $g->stop;

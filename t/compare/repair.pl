@@ -159,7 +159,7 @@ my $offset = -s $g->node('b')->logfile;
 $g->set('b', 'replp2p.crash_point', 'repair_before_commit');
 $g->node('b')->wait_for_log(qr/parameter "replp2p.crash_point" changed/, $offset);
 eval { $g->sql('b', q{SELECT replp2p.sync_table('copied', 'a')}) };
-$g->node('b')->wait_for_log(qr/crash point repair_before_commit\n.*reinitializing/s, $offset);
+$g->crashed_at('b', 'repair_before_commit');
 $g->up('b');
 $g->set('b', 'replp2p.crash_point', undef);
 $g->sql('b', q{SELECT replp2p.sync_table('copied', 'a')});

@@ -114,7 +114,7 @@ sub crash
 	});
 	$reached or die "no process has reached $point on $name";
 	transfer_go_on() if $point =~ /early/;
-	$node->wait_for_log(qr/replp2p: crash point $point\n/, $offset);
+	$g->crashed_at($name, $point);
 	$node->wait_for_log(qr/exited with exit code 2/, $offset);
 	my ($who) = slurp_file($node->logfile, $offset) =~ /LOG:\s+(.*?) \(PID \d+\) exited with exit code 2/;
 	# reset the setting before the marker is removed, or else the next process dies there, too

@@ -30,6 +30,7 @@ foreach my $point (@points)
 	$g->sql($name, sprintf("SELECT replp2p.join_group('%s', '%s', '%s')", $name, $g->dsn_of($name), $invite));
 	ok($g->wait_until(sub { write_on($g, $_) foreach qw(a b); -e crash_marker($g, $name, $point) }), "$point is reached")
 	  or next;
+	$g->crashed_at($name, $point);
 	$g->eventually($name, "SELECT replp2p.wait_for_ready('1 minute') IS NOT NULL");
 	push @{ $g->{names} }, $name;
 	recovered($g, $point, qw(bulk shared u));

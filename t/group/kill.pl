@@ -92,7 +92,7 @@ sub kill_one
 	my $offset = -s $node->logfile;
 	my $pid = $g->pid($name, $kind);
 
-	kill 9, $pid;
+	$g->crash($name, $pid);
 	$node->wait_for_log(qr/\(PID $pid\) was terminated by signal 9/, $offset);
 	note("killed $kind of $name");
 }

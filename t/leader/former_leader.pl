@@ -101,7 +101,7 @@ cases([],
 			void_commit($g, 'a', $sql);
 			$g->node('a')->append_conf('postgresql.auto.conf', "replp2p.crash_point = '$point'");
 			$g->node('a')->start;
-			$g->wait_until(sub { -e $g->node('a')->data_dir . "/replp2p/crashed_at_$point" }) or die leader_report($g);
+			eval { $g->crashed_at('a', $point); 1 } or die $@, leader_report($g);
 			all_follow($g);
 			$g->sync;
 			is_deeply([ $g->sql_all('TABLE t') ], [ ('1|1') x 3 ], $point);

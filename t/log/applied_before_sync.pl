@@ -96,8 +96,7 @@ sub crash
 
 	unlink marker('crashed_at_foreign_tail_lost');
 	kill 'CONT', $gossip;
-	$b->wait_for_log(qr/replp2p: crash point foreign_tail_lost\n/, $offset);
-	$b->wait_for_log(qr/all server processes terminated; reinitializing/, $offset);
+	$g->crashed_at('b', 'foreign_tail_lost');
 	$g->up('b');
 	return $offset;
 }
@@ -212,12 +211,10 @@ same('evicted');
 
 foreach my $round (1 .. $ENV{RP_ROUNDS} // 5)
 {
-	my $from = -s $b->logfile;
-
 	arm('foreign_tail_lost', 'crashed_at_foreign_tail_lost');
 	$g->wait_until(sub { write_on('c'); write_on('b'); -e marker('crashed_at_foreign_tail_lost') })
 		or BAIL_OUT('nothing is lost on b');
-	$b->wait_for_log(qr/all server processes terminated; reinitializing/, $from);
+	$g->crashed_at('b', 'foreign_tail_lost');
 	$g->up('b');
 	$round % 5 and next;
 	disarm();

@@ -105,7 +105,7 @@ cases([],
 		$g->set($_, 'replp2p.crash_point', $points{$_}) foreach keys %points;
 		$g->sql_all($write);
 		$g->sql('b', 'DELETE FROM replp2p.displacing_rows');
-		$g->node($_)->wait_for_log(qr/reinitializing/) foreach keys %points;
+		$g->crashed_at($_, $points{$_}) foreach keys %points;
 		ok($g->eventually($_, $formers, 4), "$_ has freed the slot") foreach $g->names;
 		$g->sql_all($write);
 		$g->sync;

@@ -161,7 +161,9 @@ foreach my $case ([ 'table_copied', 3 ], [ 'placement_drop', 2 ])
 	my ($point, $replicas) = @$case;
 	$g->set($_, 'replp2p.crash_point', $point) foreach $g->names;
 	app('a', "SELECT replp2p.set_placement('acc', $replicas)");
-	ok($g->wait_until(sub { grep { -e $g->node($_)->data_dir . "/replp2p/crashed_at_$point" } $g->names }), "a node crashes at $point");
+	my $crashed = sub { grep { -e $g->node($_)->data_dir . "/replp2p/crashed_at_$point" } $g->names };
+	ok($g->wait_until($crashed), "a node crashes at $point");
+	$g->crashed_at($_, $point) foreach $crashed->();
 	ok($g->wait_until(sub { eval { $g->set($_, 'replp2p.crash_point', undef) foreach $g->names; 1 } }),
 		'all nodes are back');	# others can crash, too
 	settled($g, 'acc', $replicas);

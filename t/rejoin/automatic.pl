@@ -73,10 +73,9 @@ is($g->sql('c', 'SELECT count(*) FROM t'), 100, 'clients can read');
 # The server dies when the node has left. It continues after its restart.
 #
 
-my $offset = -s $c->logfile;
 $g->set('c', 'replp2p.crash_point', 'rejoin_has_left,stop:join_before_differences');
 $c->psql('postgres', 'SELECT replp2p.rejoin()');
-$c->wait_for_log(qr/crash point rejoin_has_left\n.*reinitializing/s, $offset);
+$g->crashed_at('c', 'rejoin_has_left');
 $c->poll_query_until('postgres', 'SELECT true');
 $c->psql('postgres', q{INSERT INTO t VALUES (1000, 'lost')}, stderr => \my $err);
 like($err, qr/does not accept writes|is being copied/, 'clients cannot write meanwhile');

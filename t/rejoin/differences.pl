@@ -111,10 +111,9 @@ $g->sql('b', 'UPDATE t SET v = -1 WHERE id = 1500');
 $g->sql('a', 'UPDATE t SET v = -2 WHERE id = 1500');
 $g->eventually('c', 'SELECT v = -2 FROM t WHERE id = 1500');
 # the server dies in the middle
-$offset = -s $c->logfile;
 $g->set('c', 'replp2p.crash_point', 'join_before_differences');
 join_again();
-$c->wait_for_log(qr/crash point join_before_differences\n.*reinitializing/s, $offset);
+$g->crashed_at('c', 'join_before_differences');
 $g->up('c');
 $g->set('c', 'replp2p.crash_point', undef);
 $g->ready('c');

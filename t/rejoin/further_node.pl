@@ -104,6 +104,7 @@ cases([],
 		  'ALTER TABLE converted ADD r float DEFAULT random()', 'INSERT INTO placed VALUES (2)';
 		$g->set('new', 'replp2p.crash_point', 'rejoin_has_left');
 		program_like(add($g, '--yes'), 1, qr/copy of node "a"/, 'its server crashes');
+		$g->crashed_at('new', 'rejoin_has_left');
 		$g->eventually('new', 'SELECT true') or die;
 		like(refusal($g, 'new', 'DELETE FROM large'), qr/does not accept writes/, 'it refuses writes');
 		added($g, $ledger);
