@@ -823,9 +823,15 @@ sub up
 sub is_gone
 {
 	my ($self, $pid) = @_;
-	open(my $stat, '<', "/proc/$pid/stat") or return 1;
-	my $line = <$stat> // return 1;
-	return $line =~ /\) [ZX] [^)]*$/ ? 1 : 0;
+	return _process_state($pid) =~ /[ZX]/ ? 1 : 0;
+}
+
+# Return the state of a process as proc(5) names it: T is stopped, Z is a zombie, and X is gone.
+sub _process_state
+{
+	my ($pid) = @_;
+	open(my $stat, '<', "/proc/$pid/stat") or return 'X';
+	return (<$stat> // '') =~ /\) (\w) [^)]*$/ ? $1 : 'X';
 }
 
 # Kill the postmaster of a node, and wait until it and all its processes are gone.
@@ -854,19 +860,19 @@ sub pid
 }
 
 # Stop a worker of a node with SIGSTOP while it sleeps, and return its pid. At any other moment it may hold
-# an LWLock, and would then stop the other workers, too.
+# an LWLock, and would then stop the other workers, too. process: a kind as for pid(), or a pid.
 sub suspend
 {
-	my ($self, $name, $kind) = @_;
-	my $pid = $self->pid($name, $kind);
+	my ($self, $name, $process) = @_;
+	my $pid = $process =~ /^\d+$/ ? $process : $self->pid($name, $process);
 
 	$self->wait_until(sub {
 		kill 'STOP', $pid;
-		$self->wait_until(sub { slurp_file("/proc/$pid/stat") =~ /\) T / }) or confess "$kind does not stop on $name";
+		$self->wait_until(sub { _process_state($pid) eq 'T' }) or confess "$process does not stop on $name";
 		return 1 if $self->sql($name, "SELECT wait_event_type NOT IN ('LWLock', 'IO') FROM pg_stat_activity WHERE pid = $pid") eq 't';
 		kill 'CONT', $pid;
 		return 0;
-	}) or confess "$kind does not sleep on $name";
+	}) or confess "$process does not sleep on $name";
 	return $pid;
 }
 

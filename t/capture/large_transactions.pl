@@ -125,9 +125,8 @@ is($g->sql('b', "SELECT count(*) || ' ' || count(c) FROM made"), 2 * $rows . " $
 # transactions that are rolled back before capture reads them; capture learns this in the middle of
 # a change
 {
-	my $capture = $g->pid('a', 'capture');
 	my $moods = "INSERT INTO moods SELECT x, 'ok' FROM generate_series(1000001, 1000000 + $rows) x";
-	kill 'STOP', $capture;
+	my $capture = $g->suspend('a', 'capture');
 	$s->query_safe("BEGIN; $moods; ROLLBACK");
 	$s->query_safe("BEGIN; INSERT INTO many1 VALUES (10); SAVEPOINT one; $moods; ROLLBACK TO one; INSERT INTO many1 VALUES (11); COMMIT");
 	$s->query_safe('BEGIN; ' . insert('t', 3_500_000, $rows) . "; SAVEPOINT one; $moods; ROLLBACK TO one; INSERT INTO many1 VALUES (12); COMMIT");

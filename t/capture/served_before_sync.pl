@@ -66,7 +66,7 @@ sub stop_before_sync
 	my (@sql) = @_;
 	my $pid = $g->pid('a', 'capture');
 
-	kill 'STOP', $pid if @sql > 1;
+	$g->suspend('a', $pid) if @sql > 1;
 	unlink $stopped;
 	ref $_ ? $_->() : $g->sql('a', $_) foreach @sql;
 	kill 'CONT', $pid if @sql > 1;

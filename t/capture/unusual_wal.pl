@@ -75,10 +75,9 @@ cases([qw(a b)],
 
 		# Capture is late, so it notices the rollback while it decodes the subtransaction. The server then discards all that
 		# it has read of the transaction, and with it the news that another session has changed table u.
-		my $capture = $g->pid('a', 'capture');
 		$g->ddl('CREATE TABLE u (id int PRIMARY KEY); CREATE TABLE uncached (v text)');
 		$g->sql('b', 'SET replp2p.replicate_ddl = off; ALTER TABLE u ADD v text');
-		kill 'STOP', $capture;
+		my $capture = $g->suspend('a', 'capture');
 		$she->query_safe(q{RESET SESSION AUTHORIZATION; BEGIN; SAVEPOINT s; INSERT INTO uncached VALUES ('')});
 		$g->sql('a', 'SET replp2p.replicate_ddl = off; ALTER TABLE u ADD v text');
 		$she->query_safe(q{INSERT INTO uncached VALUES (big()); ROLLBACK TO s; INSERT INTO u VALUES (1, 'kept'); COMMIT});

@@ -113,10 +113,9 @@ $g->ends('made', 'and has written over it', '1 31 0, 2 30 0 | none');
 sub write_over
 {
 	my ($worker, $on_a, $on_b, $what, $expected) = @_;
-	my $pid = $g->sql('a', "SELECT pid FROM pg_stat_activity WHERE application_name = 'replp2p $worker'");
 
 	$g->sql('b', "SELECT replp2p.pause_apply()");
-	kill 'STOP', $pid;
+	my $pid = $g->suspend('a', $worker);
 	$g->sql('a', $on_a);
 	$g->captured('a') if $worker eq 'apply';
 	$g->sql('b', $on_b);

@@ -33,11 +33,10 @@ is($g->sql('a', 'SELECT count(*) FROM replp2p.stat_members WHERE state_since IS 
 	'and says since when');
 
 # A stopped worker declares nobody dead, and is not declared dead.
-my $gossip = $g->pid('a', 'gossip');
 my $since = $g->sql('a', 'SELECT max(state_since) FROM replp2p.stat_members');
 my %seen;
 my $start = time;
-kill 'STOP', $gossip;
+my $gossip = $g->suspend('a', 'gossip');
 $g->wait_until(sub {
 	$seen{ states($_) }++ foreach @names;
 	kill 'CONT', $gossip if time > $start + $stop_seconds;

@@ -79,11 +79,10 @@ source_is($child, 'a', $relay, 'healed');
 rows_reach('healed', @names);
 
 # The relay hangs.
-my $pid = $g->pid($relay, 'gossip');
 my @others = grep { $_ ne $relay } @names;
 
 $g->eventually($child, q{SELECT last_applied_stamp < clock_timestamp() - interval '3 s' FROM replp2p.stat_lag WHERE origin = 'a'});
-kill 'STOP', $pid;
+my $pid = $g->suspend($relay, 'gossip');
 my $clock = $g->sql('a', 'SELECT clock_timestamp()');
 $g->sql('a', q{UPDATE t SET v = 'on its way' WHERE id = 1});
 my $lag = '';

@@ -120,7 +120,7 @@ ends_wait('the member is blocked', sub { $blocker->query_safe('BEGIN; LOCK slow'
 $blocker->quit;
 
 my $gossip = $g->pid('a', 'gossip');
-ends_wait('gossip hangs', sub { kill 'STOP', $gossip });
+ends_wait('gossip hangs', sub { $g->suspend('a', $gossip) });
 kill 'CONT', $gossip;
 ends_wait('the member is down', sub { $g->node('b')->stop('immediate') });
 ok(becomes('ignored'), 'the view says so');

@@ -91,14 +91,13 @@ hears_nothing('a', 'archive', 'an archived file does not count');
 # A capture worker that does nothing.
 #
 
-my $capture = $g->pid('a', 'capture');
 my $old = $g->node('a')->background_psql('template1');
 $old->query_safe('BEGIN; SELECT pg_current_xact_id()');
 $g->node('a')->safe_psql('template1',
 	'DO $$BEGIN FOR i IN 1..6000 LOOP BEGIN PERFORM lo_create(0); EXCEPTION WHEN division_by_zero THEN END; END LOOP; END$$');
 $g->ddl("UPDATE t SET v = 'flows' WHERE id = 1");
 is($g->sql('a', "SELECT lag = interval '0' FROM replp2p.stat_capture"), 't', 'capture is not late');
-kill 'STOP', $capture;
+my $capture = $g->suspend('a', 'capture');
 $g->sql('a', "UPDATE t SET v = 'waits' WHERE id = 1");
 hears('b', 'a', 'capture', q{detail ~ 'has been waiting for the capture worker for 00:00:[1-5]'}, 'b knows that the changes of a do not come');
 is($g->sql('a', "SELECT lag > interval '10 s' FROM replp2p.stat_capture"), 't', 'stat_capture says for how long');

@@ -14,7 +14,7 @@ SQL
 $g->add_cluster('b', conf => "checkpoint_timeout = 1d\nmax_wal_size = 10GB\n");
 my $writer = $g->sql('b', q{SELECT pid FROM pg_stat_activity WHERE backend_type = 'background writer'});
 END { local $?; kill 'CONT', $writer if $writer }
-kill 'STOP', $writer;
+$g->suspend('b', $writer);
 my $began = $g->sql('b', 'SELECT pg_current_wal_lsn()');
 $g->join('b', 'a');
 

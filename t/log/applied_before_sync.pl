@@ -170,7 +170,7 @@ same('lost by the log');
 #
 
 # so that neither capture nor the WAL writer makes it durable
-kill 'STOP', $g->pid('b', 'capture'), $g->sql('b', "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'");
+$g->suspend('b', $_) foreach 'capture', $g->sql('b', "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'");
 ($gossip, $id) = hold();
 ok(defined visible(), 'another row is visible');
 crash($gossip);

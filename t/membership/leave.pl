@@ -19,9 +19,8 @@ cases([],
 		$g->sync;
 
 		my $pid = $g->sql('c', 'SELECT pid FROM replp2p.stat_capture');
-		my $slow = $g->sql('a', "SELECT pid FROM pg_stat_activity WHERE backend_type = 'replp2p gossip'");
 		my $log = -s $g->node('c')->logfile;
-		kill 'STOP', $slow;
+		my $slow = $g->suspend('a', 'gossip');
 		$g->sql('c', "INSERT INTO t VALUES (2, 'the last')");
 		$g->sql('c', 'SELECT replp2p.leave_group()');
 		$g->node('c')->wait_for_log(qr/this node is leaving its replp2p group/, $log);
@@ -42,7 +41,7 @@ cases([],
 		$open->query_safe('COMMIT');
 		$open->quit;
 		$g->wait_until(sub { -e $stopped }) or die 'c does not leave';
-		kill 'STOP', $pid;
+		$g->suspend('c', $pid);
 		kill 'CONT', $g->pid('c', 'gossip');
 		ok($g->eventually('c', "SELECT count(*) = 1 FROM replp2p.membership WHERE change = 'l'"), 'then it says that it leaves');
 		$g->sql('c', "SET replp2p.allow_lost_writes = on; INSERT INTO t VALUES (3, 'after it left');

@@ -91,9 +91,8 @@ cases([qw(a b)], { schema => 'CREATE TABLE t (id int PRIMARY KEY)' },
 
 	'A fast shutdown hands over the last commits' => sub {
 		my ($g) = @_;
-		my $capture = $g->pid('a', 'capture');
+		my $capture = $g->suspend('a', 'capture');
 
-		kill 'STOP', $capture;
 		$g->sql('a', 'SET synchronous_commit = off; INSERT INTO t VALUES (1)');
 		shutdown_begin($g, 'fast');
 		ok(logged($g, $WAITS), 'the server waits for capture');
@@ -105,9 +104,8 @@ cases([qw(a b)], { schema => 'CREATE TABLE t (id int PRIMARY KEY)' },
 
 	'A fast shutdown gives up on a peer that hangs, and logs what is unsent' => sub {
 		my ($g) = @_;
-		my $gossip = $g->pid('b', 'gossip');
+		my $gossip = $g->suspend('b', 'gossip');
 
-		kill 'STOP', $gossip;
 		$g->sql('a', 'INSERT INTO t VALUES (1); INSERT INTO t VALUES (2)');
 		shutdown_begin($g, 'fast');
 		shutdown_await($g);

@@ -57,9 +57,7 @@ sub more
 sub dies_with_unsent_change
 {
 	my ($g, $holder, $meanwhile) = @_;
-	my @gossips = map { $g->pid($_, 'gossip') } grep { $_ ne $holder } $g->names;
-
-	kill 'STOP', @gossips;
+	my @gossips = map { $g->suspend($_, 'gossip') } grep { $_ ne $holder } $g->names;
 	my $is_done = eval {
 		$g->sql($holder, <<~"SQL");
 			SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity

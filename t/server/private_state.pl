@@ -78,13 +78,12 @@ SQL
 			[ parted => 'UPDATE parted SET v = 1 WHERE id = N' ])
 		{
 			my ($table, $update) = @$case;
-			my $capture = $g->pid('b', 'capture');
 
 			$n++;
 			$g->sql('b', 'SELECT replp2p.pause_apply()');
 			$g->sql('a', "INSERT INTO $table VALUES ($n)");
 			$g->captured('b');
-			kill 'STOP', $capture;
+			my $capture = $g->suspend('b', 'capture');
 			$g->sql('b', "INSERT INTO $table VALUES ($n);" . $update =~ s/\bN\b/$n/gr . '; SELECT replp2p.resume_apply()');
 			ok($g->waits_for_capture('b'), $update);
 			kill 'CONT', $capture;

@@ -73,7 +73,7 @@ $g->sql('b', 'SELECT replp2p.pause_apply()');
 $waiting = insert('remote_apply');
 waits('not applied again');
 my @bystanders = split ' ', $g->sql('a', q{SELECT pid FROM pg_stat_activity WHERE backend_type IN ('replp2p sync', 'walsender')});
-kill 'STOP', @bystanders;
+$g->suspend('a', $_) foreach @bystanders;
 $g->sql('b', 'SELECT replp2p.resume_apply()');
 is($g->succeeded($waiting), 1, 'a commit returns although the sync worker and its walsender are stopped');
 kill 'CONT', @bystanders;

@@ -124,7 +124,7 @@ is($g->succeeded(@clients), 1, 'they return when the setting asks for no other n
 
 # Capture does not read the WAL.
 my $capture = $g->sql('a', q{SELECT pid FROM pg_stat_activity WHERE backend_type = 'replp2p capture' AND datname = current_database()});
-kill 'STOP', $capture;
+$g->suspend('a', $capture);
 @clients = insert(8);
 ok(health_says('%waiting for other nodes%capture worker has not read%'), 'health() says that commits wait for capture')
 	or diag($g->findings('a', 'synchronous'));
