@@ -213,11 +213,7 @@ sub group_two_writers
 sub links_make
 {
 	my ($group) = @_;
-	my $wires = "$option{work}/links";
-
-	-x $wires || system('gcc', '-O2', '-o', $wires, dirname(__FILE__) . '/../torture/links.c') == 0
-		or die "gcc failed\n";
-	return $group->{links} = Torture::Links->new($wires, $group->{clusters});
+	return $group->{links} = Torture::Links->new($option{work}, $group->{clusters});
 }
 
 # One origin, and a receiver that is so many ms away.

@@ -79,7 +79,6 @@ sub tools_make
 	my ($faketime) = glob '/usr/lib/*/faketime/libfaketime.so.1';
 
 	mkdir $tools or die "$tools: $!\n";
-	system('gcc', '-O2', '-o', "$tools/links", "$here/links.c") == 0 or die "gcc failed\n";
 	system('gcc', '-shared', '-fPIC', '-o', "$tools/unfaked_waits.so", "$here/../../t/unfaked_waits.c") == 0
 		or die "gcc failed\n";
 	system('gcc', '-shared', '-fPIC', '-o', "$tools/routes.so", "$here/routes.c") == 0 or die "gcc failed\n";

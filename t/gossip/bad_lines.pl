@@ -16,9 +16,7 @@ my $SLOW_KB = 64;
 
 my $tamper = Replp2p->client_program('tamper');
 my $g = Replp2p->group([qw(a b c)], schema => 'CREATE TABLE t (id int PRIMARY KEY, v bytea)');
-my $program = $g->node('a')->basedir . '/links';
-system_or_bail('cc', '-O1', '-o', $program, 'contrib/torture/links.c');
-my $links = Torture::Links->new($program, [ map { $g->node($_) } qw(a b c) ]);
+my $links = Torture::Links->new($g->node('a')->basedir, [ map { $g->node($_) } qw(a b c) ]);
 my $id = 0;
 
 sub reroute

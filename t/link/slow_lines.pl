@@ -12,7 +12,6 @@ use Torture::Links;
 my $folder = PostgreSQL::Test::Utils::tempdir;
 my $TABLE = 'CREATE TABLE t (id int PRIMARY KEY)';
 
-system_or_bail(qw(cc -O1 -o), "$folder/links", 'contrib/torture/links.c');
 system_or_bail(qw(cc -shared -fPIC -o), "$folder/slow_lookup.so", 't/link/slow_lookup.c', '-ldl');
 
 # Return SQL by which all nodes reach a node over the wires between it and another one.
@@ -30,7 +29,7 @@ cases([],
 		chmod 0600, "$folder/pgpass";
 		my $g = Replp2p->group([qw(a b)], schema => $TABLE,
 			env => { LD_PRELOAD => "$folder/slow_lookup.so", PGPASSFILE => "$folder/pgpass" });
-		my $links = Torture::Links->new("$folder/links", [ $g->nodes ]);
+		my $links = Torture::Links->new($folder, [ $g->nodes ]);
 		my $hba = $g->node('b')->data_dir . '/pg_hba.conf';
 
 		$g->sql('b', "ALTER ROLE $Replp2p::PEER PASSWORD 'secret'");
@@ -47,7 +46,7 @@ cases([],
 	'A leader stays although two round trips take longer than its lease' => sub {
 		my $g = Replp2p->group([qw(a b c)], schema => $TABLE,
 			conf => "synchronous_standby_names = 'replp2p'\nreplp2p.leader_lease = 12s\nreplp2p.connect_timeout = 2min\nreplp2p.dead_after = 5min\n");
-		my $links = Torture::Links->new("$folder/links", [ $g->nodes ]);
+		my $links = Torture::Links->new($folder, [ $g->nodes ]);
 		my $term = 'SELECT term FROM replp2p.stat_members WHERE self AND leader';
 
 		$g->sql($_, reroute($g, $links, 'a', $_, '127.0.0.1')) foreach 'b', 'c';

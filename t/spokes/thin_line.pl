@@ -5,16 +5,13 @@
 use strict;
 use warnings;
 
-use PostgreSQL::Test::Utils;
 use Replp2p;
 use Test::More;
 use lib 'contrib/torture';
 use Torture::Links;
 
 my $g = Replp2p->group([qw(a x)], hubs => { x => 'a' }, schema => 'CREATE TABLE t (id int PRIMARY KEY, v bytea)');
-my $program = $g->node('a')->basedir . '/links';
-system_or_bail('cc', '-O1', '-o', $program, 'contrib/torture/links.c');
-my $links = Torture::Links->new($program, [ $g->nodes ]);
+my $links = Torture::Links->new($g->node('a')->basedir, [ $g->nodes ]);
 my $dsn = $g->dsn_of('a') =~ s/port=\d+/'port=' . $links->port('x', 'a')/er;
 
 $g->sql('a', "SELECT replp2p.set_node_dsn('a', '$dsn')");

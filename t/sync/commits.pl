@@ -143,9 +143,7 @@ $g->set('a', 'replp2p.synchronous_nodes', undef);
 
 # The nodes are far from each other. A commit takes one round trip, however many others wait.
 my $trip_ms = 300;
-my $program = $g->node('a')->basedir . '/links';
-system_or_bail('cc', '-O1', '-o', $program, 'contrib/torture/links.c');
-my $links = Torture::Links->new($program, [ $g->node('a'), $g->node('b') ]);
+my $links = Torture::Links->new($g->node('a')->basedir, [ $g->node('a'), $g->node('b') ]);
 foreach ([ 'a', 'b' ], [ 'b', 'a' ])
 {
 	my ($from, $to) = @$_;

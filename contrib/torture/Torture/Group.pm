@@ -29,7 +29,7 @@ sub new
 	$self->{gates} = { map { $_ => Torture::Gate->new("$self->{work}/$_") } qw(writes deploys faults mishaps) };
 	$self->{by_name} = { map { $_->name => $_ } @{ $self->{clusters} } };
 	$_->make($self->conf) foreach $self->clusters;
-	$self->{links} = Torture::Links->new("$self->{tools}/links", $self->{clusters});
+	$self->{links} = Torture::Links->new($self->{tools}, $self->{clusters});
 	$self->grow($_) foreach $self->clusters;
 	$self->link_nodes;
 	return $self;

@@ -1,6 +1,6 @@
 # Torture::Links: the wires between nodes, by the program "links" (see links.c).
 #
-#   my $links = Torture::Links->new($program, \@clusters);
+#   my $links = Torture::Links->new($folder, \@clusters);    compiles the program into that folder, once
 #   $links->port('a', 'b')          the port by which a reaches b
 #   $links->cut([ 'a', 'b' ], ...)  nothing goes from a to b
 #   $links->heal                    everything goes everywhere, at once
@@ -10,16 +10,22 @@ use strict;
 use warnings;
 
 use Fcntl qw(LOCK_EX);
+use File::Basename qw(dirname);
+use File::Spec::Functions qw(rel2abs);
 use IO::Handle;
 use IPC::Open2;
 
+my $SOURCE = rel2abs(dirname(__FILE__) . '/../links.c');
+
 sub new
 {
-	my ($class, $program, $clusters) = @_;
+	my ($class, $folder, $clusters) = @_;
+	my $program = "$folder/links";
 	my $self = bless { program => $program, names => [ map { $_->name } @$clusters ] }, $class;
 	my %port = map { $_->name => $_->port } @$clusters;
 	my @pairs = $self->pairs;
 
+	-x $program or system(qw(cc -std=gnu2x -O2 -o), $program, $SOURCE) == 0 or die "could not compile $SOURCE\n";
 	$self->{pid} = open2(my $answers, my $commands, $program, map { "$_->[0]:$_->[1]:$port{ $_->[1] }" } @pairs);
 	@$self{qw(answers commands)} = ($answers, $commands);
 	foreach (@pairs)
