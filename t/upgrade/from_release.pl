@@ -17,6 +17,7 @@ use Replp2p::Ledger;
 plan skip_all => 'there is no release to begin with: see "make check-update"' unless $ENV{RP_RELEASE_BIN};
 
 my $release = dirname($ENV{RP_RELEASE_BIN});
+my ($release_version) = slurp_file("$ENV{RP_RELEASE_SOURCE}/replp2p.control") =~ /^default_version = '(.*)'/m;
 
 # Each write to the ledger adds 1 to a counter. Some change a document: its large value, or only another column.
 my $SCHEMA = Replp2p::Ledger->schema . <<'SQL';
@@ -138,11 +139,13 @@ sub return_to_release
 	}
 }
 
+# Test the features that the release lacks.
 sub features_wait_for_late
 {
 	my ($g, $name) = @_;
 	my $spoke = $g->dsn_of($name) . ' hubs=b';
 
+	return if $release_version ne '0.1.0';
 	$g->sync;
 	like(refusal($g, $name, $_->[1]), qr/are updated: late\./, "$_->[0] names the member that is not updated")
 	  foreach [ by_column => $BY_COLUMN ], [ 'a feed' => q{SELECT replp2p.add_partner('shop', role => 'pg_monitor')} ],
