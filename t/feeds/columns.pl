@@ -5,6 +5,7 @@
 use strict;
 use warnings;
 use List::Util qw(pairkeys);
+use PostgreSQL::Test::Utils qw(slurp_file);
 use Test::More;
 use Replp2p;
 use Replp2p::Feeds;
@@ -19,6 +20,7 @@ my $MANY = 10_100;
 #   rows       how many; 6 by default
 #   respelt    another value that equals k
 #   sql        further commands for the table {t}; `sql_there` for the receiver only
+#   icu        the case needs a server with ICU
 my @CASES = (
 	identity => { columns => 'k int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, n int GENERATED ALWAYS AS IDENTITY', k => 'i' },
 	generated_here => { columns => 'k int PRIMARY KEY, g int GENERATED ALWAYS AS (k * 2) STORED', there => 'k int PRIMARY KEY, g int', k => 'i' },
@@ -26,9 +28,9 @@ my @CASES = (
 	float => { columns => 'k float8 PRIMARY KEY', k => q{CASE i WHEN 1 THEN 'NaN' WHEN 2 THEN '-Infinity' ELSE i / 7::float8 END},
 		type => 'float4', v => 'i / 3.0' },
 	citext => { columns => 'k citext PRIMARY KEY', k => q{'key' || i}, respelt => 'upper(k)' },
-	collation => { columns => 'k text COLLATE blind PRIMARY KEY', k => q{'äb' || i}, respelt => 'upper(k)' },
+	collation => { columns => 'k text COLLATE blind PRIMARY KEY', k => q{'äb' || i}, respelt => 'upper(k)', icu => 1 },
 	other_collation => { columns => 'k text COLLATE "und-x-icu" PRIMARY KEY', there => 'k varchar COLLATE "C" PRIMARY KEY',
-		k => q{chr(65 + i % 2 * 32) || i}, rows => $MANY },
+		k => q{chr(65 + i % 2 * 32) || i}, rows => $MANY, icu => 1 },
 	padded => { columns => 'k char(8) PRIMARY KEY', k => 'i', type => 'bit varying', v => 'i::bit(9)' },
 	empty_text => { columns => 'k text PRIMARY KEY', k => q{repeat(E'\n"\\\\', i - 1)}, v => q{nullif(repeat(' ', i % 3), ' ')} },
 	long_key => { columns => 'k text PRIMARY KEY', k => q{repeat('key', 5000) || i} },
@@ -51,17 +53,19 @@ my @CASES = (
 		sql_there => 'CREATE TRIGGER refuse BEFORE INSERT OR UPDATE OR DELETE ON {t} FOR EACH ROW EXECUTE FUNCTION refuse()' },
 );
 my %CASES = @CASES;
-my @names = grep { $_ eq ($ENV{CASE} // $_) } pairkeys @CASES;
+chomp(my $headers = qx{$ENV{PG_CONFIG} --includedir-server});
+my $has_icu = slurp_file("$headers/pg_config.h") =~ /^#define USE_ICU 1/m;
+my @names = grep { $_ eq ($ENV{CASE} // $_) && ($has_icu || !$CASES{$_}{icu}) } pairkeys @CASES;
 
 my $COMMON = <<'SQL';
 CREATE EXTENSION citext;
-CREATE COLLATION blind (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
 CREATE TYPE mood AS ENUM ('low', 'high');
 CREATE TYPE pair AS (n int, word text);
 CREATE DOMAIN positive AS int NOT NULL CHECK (VALUE > 0);
 CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''fired''; END';
 CREATE TABLE marker (n int PRIMARY KEY);
 SQL
+$COMMON .= "CREATE COLLATION blind (provider = icu, locale = 'und-u-ks-level2', deterministic = false);\n" if $has_icu;
 
 my $hq = feed_group(['hq'], $COMMON . for_all(sub { definition(@_) . insert(@_, 1, $_[1]{rows} // 6) }),
 	conf => "DateStyle = 'SQL, DMY'\nIntervalStyle = sql_standard\nextra_float_digits = -3\nTimeZone = 'Asia/Kolkata'\n");
