@@ -8,9 +8,9 @@
 #include "p2p_version.h"
 
 #ifndef P2P_RELEASE
-#define P2P_RELEASE "0.2.0"
+#define P2P_RELEASE "0.3.0"
 #define P2P_OLDEST 1
-#define P2P_NEWEST 2
+#define P2P_NEWEST 3
 #endif
 
 const P2pVersions p2p_versions = {P2P_OLDEST, P2P_NEWEST};

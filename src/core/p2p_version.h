@@ -55,6 +55,8 @@
 #define P2P_PROTOCOL_NUMBER_REQUESTS 2
 /* From this version on, a group can have partners (p2p_feed.h). */
 #define P2P_PROTOCOL_FEEDS 2
+/* From this version on, explicit locks of clients hold for the whole group. */
+#define P2P_PROTOCOL_LOCKS 3
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

@@ -158,7 +158,7 @@ sub is_sound
 {
 	my ($g, $writer, $ledger, $history) = @_;
 
-	ok($g->wait_until(sub { $g->log_version('late', $writer) == 2 }), 'the group changes to the new format');
+	ok($g->wait_until(sub { $g->log_version('late', $writer) == 3 }), 'the group changes to the new format');
 	$g->sql($writer, $BY_COLUMN);
 	ok($ledger->advances, 'clients write after that') foreach 1 .. 3;
 	$ledger->stop;

@@ -19,9 +19,9 @@ use Replp2p::Ends;
 
 may_end(qr/^(?:capture|gossip): .*(?:written by a newer release|is too new for this group)/);
 
-my $first = Replp2p->other_release('0.2.0', 1, 1);
-my $next = Replp2p->other_release('0.3.0', 1, 2);
-my $later = Replp2p->other_release('0.4.0', 2, 3);
+my $first = Replp2p->other_release('0.3.0', 1, 1);
+my $next = Replp2p->other_release('0.4.0', 1, 2);
+my $later = Replp2p->other_release('0.5.0', 2, 3);
 my $g = Replp2p->group([ 'a', 'b', 'c' ], install_path => $first, options => { c => { install_path => $next } }, schema => <<'SQL');
 CREATE TABLE t (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), node text);
 SQL
@@ -117,7 +117,7 @@ foreach my $case ([ 'a', 'c', 'versions 2 to 3', 'version 1', 'this node' ], [ '
 		'but the peer counts as alive');
 	$g->set($name, 'replp2p.dead_after', undef);
 }
-ok($g->eventually('c', "SELECT last_error LIKE 'replp2p 0.4.0 is too new for this group%' FROM replp2p.stat_capture"),
+ok($g->eventually('c', "SELECT last_error LIKE 'replp2p 0.5.0 is too new for this group%' FROM replp2p.stat_capture"),
 	'the new node writes nothing that the group cannot read');
 is($g->sql('c', 'SELECT replp2p.is_ready(true)'), 'f', 'and accepts no writes');
 $g->sql('a', "INSERT INTO t (node) VALUES ('a, unread')");
