@@ -37,7 +37,7 @@ SWIM_OBJECTS := $(patsubst swim/%.c,$(BUILD)/swim_objects/%.o,$(sort $(wildcard 
 FOLDERS := $(BUILD)/core $(BUILD)/sim_objects $(BUILD)/exhaustive_objects $(BUILD)/swim_objects
 
 all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/table_locks \
 		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids $(BUILD)/hold
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
@@ -100,6 +100,9 @@ $(BUILD)/commit: commit/commit.c $(MODEL) | $(FOLDERS)
 $(BUILD)/closure: closure/closure.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
+$(BUILD)/table_locks: closure/table_locks.c $(MODEL) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
+
 $(BUILD)/release: release/release.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
@@ -154,7 +157,7 @@ plants: $(BUILD)/sim
 OPS = 3
 MODE = claims
 exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/table_locks \
 		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids $(BUILD)/hold
 	@$(BUILD)/incarnation
 	@$(BUILD)/await
@@ -166,6 +169,7 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/rep
 	@$(BUILD)/keyless
 	@$(BUILD)/added
 	@$(BUILD)/closure
+	@$(BUILD)/table_locks
 	@$(BUILD)/commit
 	@$(BUILD)/release
 	@$(BUILD)/ids
@@ -175,7 +179,7 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/rep
 		$(if $(PLANT),plant=$(PLANT) -v)
 
 exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/table_locks \
 		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids $(BUILD)/hold
 	@$(BUILD)/incarnation plants
 	@$(BUILD)/await plants
@@ -187,6 +191,7 @@ exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUI
 	@$(BUILD)/keyless plants
 	@$(BUILD)/added plants
 	@$(BUILD)/closure plants
+	@$(BUILD)/table_locks plants
 	@$(BUILD)/commit plants
 	@$(BUILD)/release plants
 	@$(BUILD)/ids plants

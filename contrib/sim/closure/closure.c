@@ -5,16 +5,16 @@
  * usage: closure [plants]
  *
  * This models the rules of src/pg/schema/closure. Node 0 runs a migration, and closes the table of
- * each command first. A rewrite needs a strict closure, and for all other commands the closure is a
- * precaution. A transaction may also lock a table that it has not closed, and apply cannot write a
- * locked table. If it then blocks apply, a precaution goes on without the late rows. A rewrite
- * fails instead, and is run again.
+ * each command first. A rewrite needs a strict closure, and so does the drop of a column after a
+ * fill. For all other commands the closure is a precaution. A transaction may also lock a table
+ *that it has not closed, and apply cannot write a locked table. If it then blocks apply, a
+ *precaution goes on without the late rows. A rewrite fails instead, and is run again.
  *
  *	  - When a rewrite commits, node 0 has applied all rows that were written in the old form.
  *	  - When the drop of a column commits, no row is on its way that the fill has not seen.
  *	  - Without a fault and without other locks, no row is late, and no command fails.
- *	  - Only a rewrite fails, and twice at most, unless its node restarts or it is repeated too
- * late.
+ *	  - Only a strict command fails, and twice at most, unless its node restarts or it is repeated
+ *		too late.
  *	  - When nothing can happen any more, the migration has ended, and all tables are open. If node
  *0 has died, only strict closures remain.
  *
@@ -53,15 +53,16 @@ typedef enum Plant
 	PRECAUTION_INSISTS, /* a precaution waits although its transaction blocks apply */
 	DROPS_ANYWAY,       /* a column is dropped although the fill has left out a member */
 	LAPSE_UNNOTICED,    /* a member that was cut off still counts as confirmed */
+	DROP_LAPSES,        /* the closure for the drop of a column is only a precaution */
 	N_PLANTS
 } Plant;
 
 static const char *const plant_names[N_PLANTS] = {
-	"nothing",        "majority",       "stale_confirmation", "member_forgets",
-	"stays_closed",   "expires_in_use", "never_fails",        "not_kept",
-	"retry_hurries",  "never_all",      "locks_first",        "precaution_counts",
-	"strict_lapses",  "never_lapses",   "precaution_insists", "drops_anyway",
-	"lapse_unnoticed"};
+	"nothing",         "majority",       "stale_confirmation", "member_forgets",
+	"stays_closed",    "expires_in_use", "never_fails",        "not_kept",
+	"retry_hurries",   "never_all",      "locks_first",        "precaution_counts",
+	"strict_lapses",   "never_lapses",   "precaution_insists", "drops_anyway",
+	"lapse_unnoticed", "drop_lapses"};
 
 typedef enum Kind
 {
@@ -130,7 +131,7 @@ typedef struct State
 	bool has_other_locks; /* a transaction has locked a table without closing it */
 	bool is_dead;         /* node 0, for good */
 	uint8_t cut_off;      /* the members that node 0 has not heard during its closure */
-	bool is_cut_late;     /* a line has broken after the commit of the fill, or the last command */
+	bool is_cut_late;     /* a line has broken between the commits of the fill and of the drop */
 	/* the session of the migration */
 	uint8_t begin;   /* position of its transaction in the text */
 	uint8_t command; /* position of the next command */
@@ -230,6 +231,14 @@ command_kind(const State *state)
 	return setting->migration[state->command];
 }
 
+/* In these migrations, each drop follows a fill. */
+static bool
+command_is_strict(const State *state)
+{
+	return command_kind(state) == REWRITE ||
+		   (command_kind(state) == DROP && model_plant != DROP_LAPSES);
+}
+
 static uint8_t
 command_table(const State *state)
 {
@@ -273,7 +282,7 @@ static void
 table_close(State *state)
 {
 	const Node *closer = &state->nodes[0];
-	bool is_strict = command_kind(state) == REWRITE;
+	bool is_strict = command_is_strict(state);
 	uint8_t table = command_table(state);
 	uint8_t closed =
 		is_strict && model_plant != PRECAUTION_COUNTS ? closer->strict : closer->closed;
@@ -389,7 +398,7 @@ give_way(State *state, int n, int i)
 {
 	if (n != 0 || !state->waits || is_drained(state))
 		return false;
-	if (command_kind(state) != REWRITE)
+	if (!command_is_strict(state))
 	{
 		bool has_reason = is_blocked(state, i) || (state->cut_off >> i & 1) != 0;
 
@@ -411,7 +420,10 @@ give_way(State *state, int n, int i)
 static bool
 leave_out(State *state, int n, int i)
 {
-	if (n != 0 || i != 0 || !state->waits || is_drained(state) || command_kind(state) == REWRITE ||
+	bool may_go_on =
+		!command_is_strict(state) || (command_kind(state) == DROP && model_plant == DROPS_ANYWAY);
+
+	if (n != 0 || i != 0 || !state->waits || is_drained(state) || !may_go_on ||
 		!fault_take(state, OUTAGES))
 		return false;
 	command_run(state);
@@ -438,7 +450,7 @@ cut(State *state, int n, int i)
 		return false;
 	if (state->nodes[0].closed != 0 && model_plant != LAPSE_UNNOTICED)
 		state->cut_off |= (uint8_t) (1 << n);
-	state->is_cut_late |= state->fill != 0 || state->command + 2u >= strlen(setting->migration);
+	state->is_cut_late |= state->fill != 0 && !state->has_ended;
 	return precautions_end(&state->nodes[n]);
 }
 
