@@ -574,7 +574,6 @@ xact_event(XactEvent event, void *arg)
 static void
 subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent, void *arg)
 {
-	rp_own_closure_subxact_event(event, self);
 	rp_precaution_subxact_event(event);
 	rp_schema_lock_subxact_event(event, self);
 	rp_drops_subxact_event(event, self, parent);

@@ -45,6 +45,7 @@
 #include "sequences/next_id.h"
 #include "server/compat_locks.h"
 #include "subjects.h"
+#include "support/monotonic.h"
 #include "support/wait.h"
 #include "wal/local_deletes.h"
 
@@ -107,6 +108,7 @@ static const NamedLock node_locks[] = {
 	{offsetof(NodeSubjects, leadership.lock), "replp2p_leadership"},
 	{offsetof(NodeSubjects, copying.lock), "replp2p_transfers"},
 	{offsetof(NodeSubjects, schema.lock), "replp2p_schema"},
+	{offsetof(NodeSubjects, closure.lock), "replp2p_closures"},
 	{offsetof(NodeSubjects, join.lock), "replp2p_join"},
 	{offsetof(NodeSubjects, health.lock), "replp2p_health"},
 	{offsetof(NodeSubjects, events.lock), "replp2p_events"},
@@ -226,7 +228,7 @@ node_reset(RpNode *node)
 	RESET(node->refusals, lock, entries);
 	RESET(node->anchors, lock, origin);
 	RESET(node->feeds, lock, partners);
-	memset(&node->closure->phase, 0, sizeof(RpClosureState) - offsetof(RpClosureState, phase));
+	RESET(node->closure, lock, nrequests);
 	memset(node->hurry, 0, sizeof(*node->hurry));
 	memset(node->stats, 0, sizeof(*node->stats));
 	memset(node->clones, 0, sizeof(*node->clones));
@@ -236,6 +238,7 @@ node_reset(RpNode *node)
 	pg_atomic_write_u32(&node->progress->apply_listens, 1);
 	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
 		node->contacts->members[slot] = RP_NO_CONTACT;
+	node->closure->began_us = rp_monotonic_us();
 	node->stats->reset_at = GetCurrentTimestamp();
 	rp_conflict_counts_reset(node->conflict_counts);
 }

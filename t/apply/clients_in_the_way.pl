@@ -98,14 +98,14 @@ $g->sync;
 $g->same('t', 'after all of them');
 
 # A table lock.
-$idle = session('BEGIN; LOCK t IN SHARE MODE;');
+$idle = session('BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK t IN SHARE MODE;');
 $g->sql('a', 'INSERT INTO t VALUES (11)');
 ok($g->eventually('b', 'SELECT count(*) = 1 FROM t WHERE id = 11'), 'an idle client with the lock of a table');
 $idle->{handle}->finish;
 
 # To apply inserts after local deletes, apply reads the log of this node, and at its start those of all nodes. They
 # describe other tables, too.
-my $locked = $g->client('b', '', 'psql', '-XAtq', '-c', 'INSERT INTO fresh VALUES (1)', '-c', 'DELETE FROM fresh', '-c', 'BEGIN; LOCK fresh; SELECT pg_sleep(1000)');
+my $locked = $g->client('b', '', 'psql', '-XAtq', '-c', 'INSERT INTO fresh VALUES (1)', '-c', 'DELETE FROM fresh', '-c', 'BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK fresh; SELECT pg_sleep(1000)');
 $g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'});
 $g->sql('b', 'DELETE FROM other WHERE id = 1');
 $g->sql('a', 'INSERT INTO other VALUES (3)');
@@ -127,7 +127,7 @@ $g->sync;
 is($g->sql('b', 'SELECT count(*) > 0 FROM replp2p.siblings'), 't', 'a table has siblings');
 my $writing = $g->node('b')->background_psql('postgres');
 $writing->query_safe('BEGIN; INSERT INTO tracked VALUES (1)');
-my $locking = $g->client('b', '', 'psql', '-XAtqc', 'BEGIN; LOCK tracked; SELECT pg_sleep(1000)');
+my $locking = $g->client('b', '', 'psql', '-XAtqc', 'BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK tracked; SELECT pg_sleep(1000)');
 $g->eventually('b', q{SELECT count(*) = 1 FROM pg_locks WHERE NOT granted AND relation = 'tracked'::regclass});
 $writing->query_safe('COMMIT');
 $writing->quit;
@@ -150,7 +150,7 @@ is($g->sql('b', 'SELECT * FROM u'), '2|5', 'a row is displaced');
 my $apply = $g->suspend('b', 'apply');
 $g->sql('b', 'DELETE FROM u; DELETE FROM free');
 $g->captured('b');
-$idle = session('BEGIN; LOCK u IN SHARE MODE;');
+$idle = session('BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK u IN SHARE MODE;');
 kill 'CONT', $apply;
 $g->sql('a', 'INSERT INTO other VALUES (6)');
 ok($g->eventually('b', 'SELECT count(*) = 1 FROM other WHERE id = 6'), 'other tables are not held up by that');

@@ -172,7 +172,7 @@ judge('death', @keys, 'c between');
 # Transactions that cannot be in a group, among others that can.
 $g->sync;
 pause('b', 'a');
-$g->sql('a', join '', filler(30), "TRUNCATE other;\n", filler(30),
+$g->sql('a', join '', filler(30), "SET replp2p.ddl_lock = force; TRUNCATE other;\n", filler(30),
 	"INSERT INTO u VALUES (1, 'value');\n", filler(30));
 goes_in_groups('a truncate in between', 60);
 is($g->sql('b', 'SELECT count(*) FROM other'), 0, 'it was carried out');

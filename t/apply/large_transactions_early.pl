@@ -193,7 +193,7 @@ is($g->sql('b', 'SELECT v FROM hot WHERE id = 1'), 'client', 'it has written aft
 
 # a client needs a table that apply has locked
 begin('DDL');
-$client = client('BEGIN; LOCK TABLE t IN ACCESS EXCLUSIVE MODE; COMMIT');
+$client = client('BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK TABLE t IN ACCESS EXCLUSIVE MODE; COMMIT');
 ok($g->eventually('b', "SELECT count(*) > 0 FROM pg_locks WHERE locktype = 'relation' AND NOT granted"), 'a client waits for a table');
 go_on('b');
 ok(done($client), 'and gets it');
@@ -238,7 +238,7 @@ complete('pause');
 
 # a transaction that must be applied alone
 arm('a');
-$g->sql('a', large('TRUNCATE emptied'));
+$g->sql('a', large('SET replp2p.ddl_lock = force; TRUNCATE emptied'));
 ok($g->wait_until(sub { -e marker('a') }), 'truncate: the transfer stops in the midst');
 ended('truncate', 'transaction must be complete and applied alone');
 go_on('a');

@@ -77,7 +77,7 @@ cases([qw(a b)], { conf => "synchronous_standby_names = 'replp2p'\nsynchronous_c
 		my $before = $g->sql('b', $shared);
 
 		$g->sql('b', 'SELECT replp2p.pause_apply()');
-		$g->sql('a', ("NOTIFY c, 'same';" x 40) . "BEGIN; NOTIFY c, 'empty'; TRUNCATE t; COMMIT");
+		$g->sql('a', ("NOTIFY c, 'same';" x 40) . "BEGIN; NOTIFY c, 'empty'; SET replp2p.ddl_lock = force; TRUNCATE t; COMMIT");
 		my $seq = $g->seq('a');
 		$g->eventually('b', "SELECT stored_seq >= $seq FROM replp2p.stat_log WHERE origin = 'a'") or die 'b lacks them';
 		unlike($listeners{b}->query('SELECT'), qr/payload/, 'nothing is delivered before it is applied');

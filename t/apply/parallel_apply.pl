@@ -54,7 +54,7 @@ is($g->sql('b', 'TABLE parted'), 2, 'with the same result');
 $g->sql('a', "INSERT INTO t VALUES (201, 'a');" . filler(70) . "INSERT INTO t VALUES (202, 'a');" . filler(70) . 'INSERT INTO emptied VALUES (1)');
 $g->sql('c', "INSERT INTO t VALUES (201, 'c'); DELETE FROM t WHERE id = 201");
 is(drain($g, 'b', 'c'), 1, 'a worker deletes a row');
-$g->sql('b', "INSERT INTO t VALUES (202, 'b'); DELETE FROM t WHERE id = 202; TRUNCATE emptied");
+$g->sql('b', "INSERT INTO t VALUES (202, 'b'); DELETE FROM t WHERE id = 202; SET replp2p.ddl_lock = force; TRUNCATE emptied");
 drain($g, 'b', 'a');
 is(value(201), '', 'an older insert loses to that delete');
 is(value(202), '', 'and to a local delete');
@@ -166,7 +166,7 @@ $g->sql('c', 'DELETE FROM u WHERE id = 12');
 is(drain($g, 'b', 'c'), 1, 'a worker writes the other rows of that table');
 ok($g->eventually('b', 'SELECT count(*) = 1 FROM u WHERE id = 13'), 'and a row returns when its value is free');
 
-$g->sql('a', join '', ('TRUNCATE emptied;' . filler(20)) x 4);
+$g->sql('a', join '', ('SET replp2p.ddl_lock = force; TRUNCATE emptied;' . filler(20)) x 4);
 is(drain($g, 'b', 'a', 'commits_applied'), 8, 'the transactions between those that go alone share commits');
 
 # A client holds a row of the second group, and then needs a row of the fourth.

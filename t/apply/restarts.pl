@@ -65,7 +65,7 @@ cases([qw(a b c)],
 
 		my $batches = $g->sql('a', 'SELECT captured_batches FROM replp2p.stat_capture');
 		my $capture = $g->suspend('a', 'capture');
-		$g->sql('a', 'BEGIN; DELETE FROM t WHERE id = 1; TRUNCATE emptied; COMMIT');
+		$g->sql('a', 'BEGIN; DELETE FROM t WHERE id = 1; SET replp2p.ddl_lock = force; TRUNCATE emptied; COMMIT');
 		$g->sql('a', "UPDATE t SET v = 'later' WHERE id = 2");
 		kill 'CONT', $capture;
 		$g->sql('a', 'SELECT replp2p.current_token()');

@@ -21,7 +21,7 @@ SQL
 sub waits_on_both
 {
 	my ($table, $application, $start, $meanwhile) = @_;
-	my @holders = map { $g->psql($_, "BEGIN; LOCK $table; SELECT pg_sleep(3600);\n") } qw(b c);
+	my @holders = map { $g->psql($_, "BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK $table; SELECT pg_sleep(3600);\n") } qw(b c);
 	my $sleeper = q{FROM pg_stat_activity WHERE wait_event = 'PgSleep'};
 
 	$g->eventually($_, "SELECT count(*) = 1 $sleeper") or die "$_ has no lock" foreach qw(b c);

@@ -97,7 +97,7 @@ ok($g->eventually('b', q{SELECT state = 'complete' AND rows_written = 301 FROM r
 is($g->sql('c', q{SELECT * FROM replp2p.verify('copied')}), '', 'an included table is equal');
 # A row was displaced when the donor listed its rows, and has returned there when it sends them. Locks hold the repair
 # at these moments.
-sub lock_clash { return $g->psql($_[0], "BEGIN; LOCK TABLE clash; PREPARE TRANSACTION '$_[1]';\n") }
+sub lock_clash { return $g->psql($_[0], "BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK TABLE clash; PREPARE TRANSACTION '$_[1]';\n") }
 sub unlock_clash { $g->sql($_[0], "ROLLBACK PREPARED '$_[1]'") }
 sub clash_waits { ok($g->eventually($_[0], "SELECT count(*) > 0 FROM pg_locks WHERE relation = 'clash'::regclass AND NOT granted AND mode = '$_[1]Lock'"), "$_[0]: $_[2] waits") }
 $g->sql($_, 'SELECT replp2p.pause_apply()') foreach 'a', 'b';

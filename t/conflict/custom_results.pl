@@ -45,7 +45,7 @@ cases([qw(a b)],
 			$g->same($table, "$what: the same on both");
 		}
 
-		undecoded('t', 'TRUNCATE t', "INSERT INTO t VALUES (1, 'b')", 'TRUNCATE t', 'truncate, insert, truncate');
+		undecoded('t', 'SET replp2p.ddl_lock = force; TRUNCATE t', "INSERT INTO t VALUES (1, 'b')", 'SET replp2p.ddl_lock = force; TRUNCATE t', 'truncate, insert, truncate');
 		is($g->sql('a', 'SELECT v FROM t'), 'b', 'and the row is there, since the first truncate is covered');
 		$g->sql('a', 'DELETE FROM t');
 		undecoded('t', "INSERT INTO t VALUES (2, 'a'); DELETE FROM t WHERE id = 2", "INSERT INTO t VALUES (2, 'b')",

@@ -185,7 +185,7 @@ $g->sql('a', "SELECT replp2p.set_conflict_handler('changed', 'custom', 'newer(ch
 $g->sql('a', 'INSERT INTO changed VALUES (1, 10)');
 $g->captured('a');
 my $capture = $g->suspend('b', 'capture');
-$g->sql('b', 'BEGIN; TRUNCATE changed; INSERT INTO changed VALUES (2, 10); COMMIT');
+$g->sql('b', 'BEGIN; SET replp2p.ddl_lock = force; TRUNCATE changed; INSERT INTO changed VALUES (2, 10); COMMIT');
 $g->sql('b', 'SELECT replp2p.resume_apply()');
 ok($g->waits_for_capture('b'), 'apply waits for a truncate');
 kill 'CONT', $capture;
@@ -235,7 +235,7 @@ $g->sql('b', 'INSERT INTO summed VALUES (2, 10, 0)');
 $g->sql('a', 'SELECT replp2p.resume_apply()');
 ok($g->has('a', 'summed', '2 10 0 | 1 10 1'), 'a row with a counter is displaced');
 my $capture = $g->suspend('a', 'capture');
-$g->sql('a', 'TRUNCATE summed');
+$g->sql('a', 'SET replp2p.ddl_lock = force; TRUNCATE summed');
 $g->sql('b', 'INSERT INTO summed VALUES (1, 20, 8)');
 ok($g->waits_for_capture('a'), 'who inserts over a displaced row waits for who may have superseded it');
 kill 'CONT', $capture;

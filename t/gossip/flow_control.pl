@@ -116,7 +116,7 @@ is($g->findings('a', 'flow_control'), '', 'and the finding is gone');
 $g->sql('b', 'SELECT replp2p.resume_apply()');
 
 my $blocker = $g->node('b')->background_psql('postgres');
-ends_wait('the member is blocked', sub { $blocker->query_safe('BEGIN; LOCK slow') });
+ends_wait('the member is blocked', sub { $blocker->query_safe('BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK slow') });
 $blocker->quit;
 
 my $gossip = $g->pid('a', 'gossip');

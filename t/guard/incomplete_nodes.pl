@@ -40,7 +40,7 @@ cases([],
 		fall_behind(q{SET replp2p.ddl_lock = force; SET ROLE nobody; ALTER ROLE nobody SET work_mem = '5MB'},
 			'CREATE OR REPLACE VIEW v AS SELECT * FROM t WHERE id = 1');
 		my @sessions = map { $g->node($_)->background_psql('postgres') } 'a', 'c';
-		$_->query_safe('BEGIN; LOCK t') foreach @sessions;
+		$_->query_safe('BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK t') foreach @sessions;
 		$g->sql('b', 'SELECT replp2p.rejoin()');
 		$g->eventually('b', 'SELECT count(*) = 1 FROM replp2p.stat_join') or die;
 		like($g->sql_as('hr', 'b', 'CREATE ROLE back'), qr/ERROR: +25006/, 'CREATEROLE makes no local role during a join');

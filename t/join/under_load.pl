@@ -160,7 +160,7 @@ foreach my $step (@steps[ 0, 1 ])
 	see([qw(a c)], qw(a c));
 }
 $g->sql('b', "UPDATE emptied SET v = 'b early' WHERE id <= 5");
-$g->sql('a', 'TRUNCATE emptied');
+$g->sql('a', 'SET replp2p.ddl_lock = force; TRUNCATE emptied');
 $g->sql('a', "INSERT INTO emptied VALUES (1, 'a')");
 see(['c'], 'a');
 join_loaded('d', 'c');

@@ -339,7 +339,7 @@ ok($g->wait_until(sub { -e $g->node('e')->data_dir . '/replp2p/stopped_at_join_b
 $g->set('b', 'replp2p.crash_point', 'stop:displaced_before_return');
 $g->sql('b', 'DELETE FROM summed WHERE id = 4');
 ok($g->wait_until(sub { -e $g->node('b')->data_dir . '/replp2p/stopped_at_displaced_before_return' }), 'a row is returning');
-$g->sql('b', "TRUNCATE plain; INSERT INTO plain VALUES (31, 31, 'b'); UPDATE kept SET v = 'settled' WHERE id = 1");
+$g->sql('b', "SET replp2p.ddl_lock = force; TRUNCATE plain; INSERT INTO plain VALUES (31, 31, 'b'); UPDATE kept SET v = 'settled' WHERE id = 1");
 $g->captured('b');
 my $capture = $g->suspend('b', 'capture');
 kill 'CONT', $g->pid('e', 'join');

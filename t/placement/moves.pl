@@ -117,7 +117,7 @@ $holder->quit;
 $g->eventually($copier, 'SELECT count(*) = 1 FROM replp2p.aside_tables WHERE copying');
 my $writer = $g->psql($copier, "UPDATE big SET x = 6 WHERE id = 2;\n");
 $g->eventually($copier, "SELECT wait_event_type = 'Extension' FROM pg_stat_activity WHERE application_name = '$writer->{application}'");
-$g->sql($copier, 'BEGIN; LOCK TABLE big_1; COMMIT');
+$g->sql($copier, 'BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK TABLE big_1; COMMIT');
 $g->sql($copier, q{SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'replp2p placement'});
 $g->sql($copier, 'SELECT replp2p.resume_apply()');
 $writer->{handle}->finish;
@@ -127,7 +127,7 @@ settled('big', 2, 'and the next fill is complete');
 # A table is locked for longer than the health worker would wait.
 my $health = $g->pid($donor, 'health');
 my $locker = $g->node($donor)->background_psql('postgres');
-$locker->query_safe('BEGIN; LOCK TABLE big');
+$locker->query_safe('BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK TABLE big');
 my ($down, $witness) = ($third, $copier);
 my @up = ($donor, $witness);
 $g->node($down)->stop('fast');

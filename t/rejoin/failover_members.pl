@@ -58,7 +58,7 @@ cases([],
 			my $session = $g->node($slow)->background_psql('postgres');
 
 			# a lock like that of REINDEX, which the server ends after 18 s
-			$session->query_safe(q{SET idle_in_transaction_session_timeout = '18s'; BEGIN; LOCK busy IN SHARE MODE});
+			$session->query_safe(q{SET idle_in_transaction_session_timeout = '18s'; BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK busy IN SHARE MODE});
 			my $id = $g->sql($other, 'INSERT INTO busy DEFAULT VALUES RETURNING id');
 			$g->eventually('a', "SELECT count(*) = 1 FROM busy WHERE id = $id") or die 'not applied';
 			sends_nothing($g);

@@ -5,6 +5,7 @@ use PostgreSQL::Test::Utils;
 use Replp2p;
 use Replp2p::Cases;
 use Replp2p::Closure;
+use Replp2p::TableLocks;
 use Test::More;
 
 my $schema = q{
@@ -12,21 +13,9 @@ my $schema = q{
 	INSERT INTO account SELECT i, i || '@example.org', 0 FROM generate_series(1, 100) i;
 	CREATE TABLE other (id int PRIMARY KEY, v int); INSERT INTO other VALUES (1, 1); ANALYZE};
 my ($add, $fill, $drop) = ('ALTER TABLE account ADD email text', 'UPDATE account SET email = mail', 'ALTER TABLE account DROP mail');
-my $CLOSED = q{SELECT string_agg(DISTINCT relation::text, ' ') FROM replp2p.closed_tables};
 
 # A table that is new in the turn is not closed.
 sub settled { $_[0]->sync; $_[0]->turn_is_free($_) foreach $_[0]->names }
-
-sub session
-{
-	my $session = Replp2p::Psql->new('psql', '-d', $_[0]->node($_[1])->connstr('postgres'));
-
-	$session->run("\\set ON_ERROR_STOP 0\n\\set VERBOSITY verbose\n$LONG_TIMEOUT");
-	return $session;
-}
-
-# Run SQL in a session, and return its errors and warnings.
-sub said { $_[0]->run($_[1]); return $_[0]->messages }
 
 # Return the tables that some commands close in one transaction.
 sub closed_by
@@ -66,7 +55,7 @@ cases([qw(a b)], { schema => $schema },
 			[ 'CREATE SCHEMA n; DELETE FROM account WHERE id = 1; UPDATE names SET v = 2', 'account other' ],
 			[ 'CREATE SCHEMA n; TRUNCATE other', 'other' ],
 			[ 'CREATE SCHEMA n; INSERT INTO other VALUES (2); SELECT FROM account FOR SHARE; EXPLAIN DELETE FROM other', '' ],
-			[ 'UPDATE account SET seen = 1; TRUNCATE other', '' ],
+			[ 'UPDATE account SET seen = 1; DELETE FROM other', '' ],
 			[ 'CREATE SCHEMA n; LOCK other IN SHARE MODE; LOCK account IN ROW SHARE MODE', 'other' ],
 			[ 'DROP INDEX other_v', 'other' ],
 			[ 'DROP TABLE orders', 'account orders' ],
@@ -301,7 +290,7 @@ cases([qw(a b c)], { schema => $schema, conf => "replp2p.dead_after = 2\n" },
 		said($session, "BEGIN; $add; $fill");
 		$g->node('c')->stop('immediate');
 		$g->eventually('a', q{SELECT state = 'unreachable' FROM replp2p.stat_members WHERE node_name = 'c'});
-		ok($g->wait_until(sub { said($session, "SAVEPOINT s; $drop; ROLLBACK TO s") =~ /55000: cannot drop .*"c"/ }), 'the drop is refused');
+		ok($g->wait_until(sub { said($session, "SAVEPOINT s; SET replp2p.ddl_lock_timeout = '2s'; $drop; ROLLBACK TO s") =~ /55000: cannot drop .*"c"/ }), 'the drop is refused');
 		said($session, 'ROLLBACK');
 		$g->node('c')->start;
 		ends_well($g);

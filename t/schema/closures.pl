@@ -54,7 +54,7 @@ cases([qw(a b c)], { schema => $schema },
 
 		$g->ddl_alone('b', 'CREATE RULE local AS ON UPDATE TO t WHERE NEW.v > 1 DO INSTEAD NOTHING');
 		$g->sql('a', "$LONG_TIMEOUT $rewrite");
-		like($g->sql_as('postgres', 'b', 'INSERT INTO t VALUES (1)'), qr/40001: cannot write to table "t" while node "a" alters it/, 'a writer fails');
+		like($g->sql_as('postgres', 'b', 'INSERT INTO t VALUES (1)'), qr/40001: cannot write to table "t" while node "a" alters or locks it/, 'a writer fails');
 		$g->ddl_alone('b', 'DROP RULE local ON t');
 		ends_well($g);
 	},

@@ -122,7 +122,7 @@ is($g->sql('b', 'SELECT count(*) FROM v'), 3, 'CONCURRENTLY does not replace the
 
 # A refresh that cannot read a table releases its view, which the same migration may need next.
 my $migration = $g->node('b')->background_psql('postgres');
-$migration->query_safe('BEGIN; LOCK t');
+$migration->query_safe('BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK t');
 $g->sql('a', 'REFRESH MATERIALIZED VIEW CONCURRENTLY v');
 ok($g->eventually('b', q{SELECT EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'replp2p schema' AND wait_event = 'virtualxid')
 	AND NOT EXISTS (SELECT FROM pg_locks WHERE relation = 'v'::regclass)}), 'a refresh waits for a migration without its lock');

@@ -92,7 +92,7 @@ cases([qw(a b)],
 
 		$g->ddl(q{TRUNCATE t; ALTER TABLE t ALTER long SET STORAGE EXTERNAL;
 			INSERT INTO t SELECT i, 0, repeat(i || ' ', 1200), repeat('y', 1800) FROM generate_series(1, 6000) i});
-		behind('TRUNCATE t', sub { $g->sql('a', 'BEGIN; UPDATE t SET n = 1; REINDEX TABLE t; COMMIT') });
+		behind('SET replp2p.ddl_lock = force; TRUNCATE t', sub { $g->sql('a', 'BEGIN; UPDATE t SET n = 1; REINDEX TABLE t; COMMIT') });
 		$g->same('t', 'a transaction that is spooled');
 		is($g->sql('b', 'SELECT count(*) FROM replp2p.doubted_tables'), 0, 'no value was missing');
 

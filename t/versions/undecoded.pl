@@ -59,7 +59,7 @@ CREATE FUNCTION move() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN IF new.v = 'm
 CREATE TRIGGER move BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION move()
 SQL
 race("UPDATE t SET v = 'early' WHERE id = 101", "UPDATE t SET v = 'moves' WHERE id = 101", '2late 3moves', 'a key that a trigger has changed');
-race("UPDATE t SET v = 'early' WHERE id = 2", 'TRUNCATE t', '', 'an undecoded truncate');
+race("UPDATE t SET v = 'early' WHERE id = 2", 'SET replp2p.ddl_lock = force; TRUNCATE t', '', 'an undecoded truncate');
 
 if (Replp2p::major() < 18)
 {

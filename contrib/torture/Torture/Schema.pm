@@ -13,7 +13,7 @@ my @ANNOUNCED = (
 	qr/^55000 cannot change the schema: (node "\w*" has the turn|too few nodes can be reached|this node does not vote now)/,
 	qr/^40001 cannot change the schema: this transaction blocks an earlier change/,
 	qr/^40001 another session has changed the schema at the same time/,
-	qr/^40001 cannot write to table "\w*" while node "\w*" alters it/,    # after a restart, until apply runs
+	qr/^40001 cannot write to table "\w*" while node "\w*" alters or locks it/,    # after a restart, until apply runs
 	qr/^40P01 deadlock detected/,
 	qr/^25006 /);    # the node is starting, or was evicted
 

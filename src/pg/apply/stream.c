@@ -38,6 +38,8 @@
 #include "log/changelog.h"
 #include "node/progress/leadership.h"
 #include "node/progress/progress.h"
+#include "node/workers/worker.h"
+#include "schema/closure/gate.h"
 #include "schema/late_rows/translate.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
@@ -549,6 +551,21 @@ rp_stream_rewind(RpStream *stream)
 	stream->at_change = false;
 }
 
+/* Before a TRUNCATE locks its tables. Its origin has closed them, so writers can wait for them. */
+static void
+waiting_writers_overtake(RpStream *stream)
+{
+	RpNode *node = rp_this_node();
+	RpSlotVersion version = {(uint16) stream->slot, stream->peeked_seq, stream->stamp};
+	const P2pVector *deps = stream->batch.span.partial ? &stream->deps : &stream->body.deps;
+	List *tables = NIL;
+
+	for (uint32 i = 0; i < stream->item.nrelnos && node->closure->gate_has_locks; i++)
+		tables = lappend_oid(tables, rp_translate_table(&stream->described[stream->body.relnos[i]],
+														&version, deps));
+	rp_closure_gate_overtake(node, tables);
+}
+
 bool
 rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *out)
 {
@@ -568,6 +585,7 @@ rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *out)
 	if (item->tag == P2P_TAG_TRUNCATE)
 	{
 		out->truncate_flags = item->truncate_flags;
+		waiting_writers_overtake(stream);
 		for (uint32 i = 0; i < item->nrelnos; i++)
 		{
 			RpRelationMap *map =

@@ -65,8 +65,8 @@
 #include "node/status/protocol.h"
 #include "node/workers/worker.h"
 #include "query/catalog.h"
-#include "schema/closure/own_closure.h"
-#include "schema/closure/gate.h"
+#include "schema/closure/deadlock.h"
+#include "schema/closure/requests.h"
 #include "schema/turn/voting.h"
 #include "sequences/alone.h"
 #include "sequences/numbers.h"
@@ -309,7 +309,8 @@ gossip_exchange_messages(Gossip *gossip)
 	int64 due_us;
 	int64 left_us;
 	const char *evicted_by;
-	int64 gate_due_us;
+	int64 closures_due_us;
+	int64 deadlocks_due_us;
 
 	if (gossip->life == NULL)
 		gossip_prepare(gossip);
@@ -321,8 +322,9 @@ gossip_exchange_messages(Gossip *gossip)
 	if (gossip_absorb_states(gossip, &changed))
 		rp_majority_update(gossip->node);
 	is_tick = rp_monotonic_us() >= gossip->tick_due_us;
-	gate_due_us = rp_closure_gate_watch(gossip->node);
-	rp_own_closure_step(gossip->node); /* first, because a shutdown waits for the end of the turn */
+	/* first, because a shutdown waits for the end of the turn */
+	closures_due_us = rp_closure_requests_step(gossip->node);
+	deadlocks_due_us = rp_closure_deadlocks_watch(gossip->node);
 	has_new_turn_message = rp_turn_voting_step(gossip->node, changed || is_tick);
 	if (is_tick)
 	{
@@ -341,7 +343,7 @@ gossip_exchange_messages(Gossip *gossip)
 	rp_events_save(gossip->node);
 
 	due_us = Min(gossip->tick_due_us, rp_turn_voting_due_us());
-	due_us = Min(due_us, gate_due_us);
+	due_us = Min(due_us, Min(closures_due_us, deadlocks_due_us));
 	if (rp_pull_due_us(gossip->pull) != 0)
 		due_us = Min(due_us, rp_pull_due_us(gossip->pull));
 	left_us = due_us - rp_monotonic_us();

@@ -256,8 +256,10 @@ rp_check_schema(RpHealthRun *run)
 		"SELECT count(DISTINCT relation), (extract(epoch FROM clock_timestamp() - min(since)) *"
 		" 1000000)::bigint, ' (' || string_agg(DISTINCT relation::text, ', ') || ')', "
 		"node_name::text"
-		" FROM replp2p.closed_tables JOIN replp2p.members ON holder = node_id || int4send(epoch)"
-		" GROUP BY node_name HAVING min(since) < clock_timestamp() - interval '10 s'");
+		" FROM replp2p.closed_tables"
+		" JOIN replp2p.members ON substr(holder, 1, 20) = node_id || int4send(epoch)"
+		" GROUP BY node_name HAVING min(since) < clock_timestamp() - interval '10 s'"
+		" ORDER BY min(since)");
 	/* apply runs it itself, and everything else waits. Its query_start is a time of the origin */
 	find_long_commands(
 		run, P2P_FOUND_SLOW_COMMAND,

@@ -447,8 +447,8 @@ static const RpKind kinds[] = {
 		{"schema", WARN,
 		 "tables that other nodes cannot write, because node {a} closed them {time 1} ago: "
 		 "{2}{more}",
-		 "They open when the migration there has ended, and this node has applied it. If node {a} "
-		 "is down, start its server. " GONE_HINT},
+		 "They open when the transaction there has ended, and this node has applied it. If node "
+		 "{a} is down, start its server. " GONE_HINT},
 	[P2P_FOUND_TURN_LOST] = {"schema", WARN,
 							 "no node can change the schema: node {a} has the turn, and cannot be "
 							 "reached",

@@ -37,6 +37,23 @@ rp_blocking_pids(pid_t waiting, pid_t *pids)
 	return n;
 }
 
+List *
+rp_blocking_chain(const List *pids, pid_t ignored)
+{
+	List *chain = list_difference_int(pids, list_make1_int(ignored));
+	pid_t blockers[RP_BLOCKING_MAX];
+
+	for (int i = 0; i < list_length(chain); i++)
+	{
+		for (int n = rp_blocking_pids(list_nth_int(chain, i), blockers); n > 0; n--)
+		{
+			if (blockers[n - 1] != ignored)
+				chain = list_append_unique_int(chain, blockers[n - 1]);
+		}
+	}
+	return chain;
+}
+
 /* Return whether `blocker` holds the awaited lock in a conflicting mode. */
 static bool
 is_held_by(const LockData *all, const LockInstanceData *awaited, pid_t blocker)

@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "nodes/pg_list.h"
+
 /* Maximum number of processes that rp_blocking_pids() reports. */
 #define RP_BLOCKING_MAX 64
 
@@ -22,6 +24,11 @@ int rp_blocking_pids(pid_t waiting, pid_t *pids);
  * stronger. Most schema changes need such a lock. Frees all memory that it allocates.
  */
 bool rp_blocking_schema_change(pid_t blocker);
+/*
+ * Return some processes, and all that block them, directly or not. Both lists contain PIDs. The
+ * chains end before the process `ignored`.
+ */
+List *rp_blocking_chain(const List *pids, pid_t ignored);
 /* Return whether this process blocks the process `waiting`, or one that does. */
 bool rp_blocking_process(pid_t waiting);
 /*

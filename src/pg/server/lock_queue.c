@@ -12,6 +12,7 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "postmaster/bgworker.h"
 #include "storage/latch.h"
 #include "storage/lock.h"
 #include "storage/lwlock.h"
@@ -20,9 +21,43 @@
 
 #include "server/lock_queue.h"
 
-/* Return whether a wait is for a table that another process than `leader` holds in its group. */
-static bool
-is_behind_group(const LockData *all, const LockInstanceData *wait, pid_t leader)
+Oid
+rp_lock_table(const LockInstanceData *lock)
+{
+	return lock->locktag.locktag_type == LOCKTAG_RELATION &&
+				   lock->locktag.locktag_field1 == MyDatabaseId
+			   ? lock->locktag.locktag_field2
+			   : InvalidOid;
+}
+
+bool
+rp_lock_conflicts(const LockInstanceData *lock, LOCKMODE mode)
+{
+	return (GetLockTagsMethodTable(&lock->locktag)->conflictTab[mode] &
+			(lock->holdMask | LOCKBIT_ON(lock->waitLockMode))) != 0;
+}
+
+bool
+rp_lock_is_held_by_worker(Oid table, LOCKMODE mode)
+{
+	const LockData *all = GetLockStatusData();
+
+	for (const LockInstanceData *lock = all->locks; lock < all->locks + all->nelements; lock++)
+	{
+		const volatile PGPROC *proc = rp_lock_table(lock) == table && rp_lock_conflicts(lock, mode)
+										  ? BackendPidGetProc(lock->pid)
+										  : NULL;
+
+		if (proc != NULL && proc->lockGroupLeader != MyProc->lockGroupLeader &&
+			((proc->statusFlags & PROC_IS_AUTOVACUUM) != 0 ||
+			 GetBackgroundWorkerTypeByPid(lock->pid) != NULL))
+			return true;
+	}
+	return false;
+}
+
+bool
+rp_lock_is_behind_group(const LockData *all, const LockInstanceData *wait, pid_t leader)
 {
 	if (wait->waitLockMode == NoLock || wait->locktag.locktag_type != LOCKTAG_RELATION ||
 		wait->leaderPid == leader)
@@ -55,7 +90,17 @@ wait_fail(const LockInstanceData *wait)
 		LWLockRelease(LockHashPartitionLockByIndex(i - 1));
 	SetLatch(&proc->procLatch);
 	ereport(LOG,
-			errmsg("process %d is in a deadlock with a schema change of another node", wait->pid));
+			errmsg("process %d is in a deadlock with a transaction of another node", wait->pid));
+}
+
+void
+rp_lock_wait_end(const LockData *all, pid_t pid)
+{
+	for (const LockInstanceData *wait = all->locks; wait < all->locks + all->nelements; wait++)
+	{
+		if (wait->pid == pid && wait->waitLockMode != NoLock)
+			wait_fail(wait);
+	}
 }
 
 /* Fail the wait of one process, or the upgrades of locks on one table. */
@@ -70,7 +115,7 @@ waits_fail(pid_t leader, pid_t pid, Oid table)
 		bool is_meant =
 			wait->pid == pid || (wait->holdMask != 0 && wait->locktag.locktag_field2 == table);
 
-		if (!is_meant || !is_behind_group(all, wait, leader))
+		if (!is_meant || !rp_lock_is_behind_group(all, wait, leader))
 			continue;
 		wait_fail(wait);
 		has_failed = true;
@@ -94,7 +139,7 @@ rp_lock_upgraded_tables(void)
 
 	for (const LockInstanceData *wait = all->locks; wait < all->locks + all->nelements; wait++)
 	{
-		if (wait->holdMask != 0 && is_behind_group(all, wait, MyProcPid))
+		if (wait->holdMask != 0 && rp_lock_is_behind_group(all, wait, MyProcPid))
 			tables = lappend_oid(tables, wait->locktag.locktag_field2);
 	}
 	pfree(all->locks);

@@ -8,6 +8,21 @@
 #include "postgres.h"
 
 #include "nodes/pg_list.h"
+#include "storage/lock.h"
+
+/* These read entries of GetLockStatusData(). */
+
+/* Return the table of this database that a lock is for, or InvalidOid. */
+Oid rp_lock_table(const LockInstanceData *lock);
+/* Return whether a process holds or awaits a lock in a mode that conflicts with `mode`. */
+bool rp_lock_conflicts(const LockInstanceData *lock, LOCKMODE mode);
+/* Return whether a wait is for a table that another process than `leader` holds in its group. */
+bool rp_lock_is_behind_group(const LockData *all, const LockInstanceData *wait, pid_t leader);
+/* Fail a process, if it still waits for the same lock. */
+void rp_lock_wait_end(const LockData *all, pid_t pid);
+
+/* Return whether autovacuum, or a worker outside of our lock group, has a conflicting lock. */
+bool rp_lock_is_held_by_worker(Oid table, LOCKMODE mode);
 
 /*
  * Fail the process `pid` if it waits for a table that a member of the lock group of `leader` has

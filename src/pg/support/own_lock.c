@@ -12,13 +12,21 @@
 
 #include "support/own_lock.h"
 
-static bool
-acquire(RpOwnLock lock, LOCKMODE mode, bool wait)
+/* No extension has sub-objects. */
+LOCKTAG
+rp_own_lock_tag(RpOwnLock lock, uint32 id)
 {
 	LOCKTAG tag;
 
-	/* no object has OID 0 */
-	SET_LOCKTAG_OBJECT(tag, MyDatabaseId, ExtensionRelationId, InvalidOid, lock);
+	SET_LOCKTAG_OBJECT(tag, MyDatabaseId, ExtensionRelationId, id, lock);
+	return tag;
+}
+
+static bool
+acquire(RpOwnLock lock, uint32 id, LOCKMODE mode, bool wait)
+{
+	LOCKTAG tag = rp_own_lock_tag(lock, id);
+
 	if (LockAcquire(&tag, mode, false, !wait) == LOCKACQUIRE_NOT_AVAIL)
 		return false;
 	AcceptInvalidationMessages();
@@ -28,13 +36,25 @@ acquire(RpOwnLock lock, LOCKMODE mode, bool wait)
 void
 rp_own_lock(RpOwnLock lock, LOCKMODE mode)
 {
-	(void) acquire(lock, mode, true);
+	(void) acquire(lock, 0, mode, true);
 }
 
 bool
 rp_own_lock_try(RpOwnLock lock, LOCKMODE mode)
 {
-	return acquire(lock, mode, false);
+	return acquire(lock, 0, mode, false);
+}
+
+void
+rp_own_lock_one(RpOwnLock lock, uint32 id, LOCKMODE mode)
+{
+	(void) acquire(lock, id, mode, true);
+}
+
+bool
+rp_own_lock_one_try(RpOwnLock lock, uint32 id, LOCKMODE mode)
+{
+	return acquire(lock, id, mode, false);
 }
 
 void

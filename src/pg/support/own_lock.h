@@ -4,14 +4,14 @@
  *
  * A lock on one of our tables cannot serve for that. Every role can hold ROW EXCLUSIVE on any
  * table, because PREPARE locks its tables and checks no privileges. pg_locks shows our locks as
- * type "object", with classid pg_extension, objid 0, and the RpOwnLock as objsubid.
+ * type "object", with classid pg_extension, the RpOwnLock as objsubid, and objid 0 or their id.
  */
 #ifndef RP_SUPPORT_OWN_LOCK_H
 #define RP_SUPPORT_OWN_LOCK_H
 
 #include "postgres.h"
 
-#include "storage/lockdefs.h"
+#include "storage/lock.h"
 
 /* The locks of a database, and what takes each in which mode. */
 typedef enum RpOwnLock
@@ -29,7 +29,13 @@ typedef enum RpOwnLock
 	/* Exclusive: to change the schema. Shared: to create an index (schema/turn/lock.c). */
 	RP_LOCK_SCHEMA,
 	/* Exclusive: to admit the first peer. Shared: to commit a command that it must copy. */
-	RP_LOCK_FIRST_PEER
+	RP_LOCK_FIRST_PEER,
+	/* Exclusive: to add a closure of this node, or to confirm one (schema/closure/closures.c). */
+	RP_LOCK_CLOSURES,
+	/* One for each closure. Shared: to rely on it. Exclusive: to open its tables. */
+	RP_LOCK_CLOSURE,
+	/* Shared: a session shows that it waits for confirmations (schema/closure/deadlock.c). */
+	RP_LOCK_CONFIRMATIONS
 } RpOwnLock;
 
 /* The two modes. A standby allows the shared one. */
@@ -42,6 +48,11 @@ void rp_own_lock(RpOwnLock lock, LOCKMODE mode);
 bool rp_own_lock_try(RpOwnLock lock, LOCKMODE mode);
 /* Undo one call of rp_own_lock() of the current statement. */
 void rp_own_unlock(RpOwnLock lock, LOCKMODE mode);
+
+/* For a kind of lock of which there are many. */
+void rp_own_lock_one(RpOwnLock lock, uint32 id, LOCKMODE mode);
+bool rp_own_lock_one_try(RpOwnLock lock, uint32 id, LOCKMODE mode);
+LOCKTAG rp_own_lock_tag(RpOwnLock lock, uint32 id);
 
 /* Wait until no other transaction holds a lock exclusively. Does not keep the lock. */
 void rp_own_lock_await(RpOwnLock lock);

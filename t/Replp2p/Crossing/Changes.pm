@@ -88,14 +88,15 @@ sub savepoint
 	  . $self->update($self->settings('id::int'));
 }
 
-# Afterwards the table has the rows that all other changes expect.
+# Afterwards the table has the rows that all other changes expect. The ways hold apply up, so the TRUNCATE must not
+# wait for other nodes.
 sub truncate_and_fill
 {
 	my ($self) = @_;
 	my ($t, $key) = ($self->{table}->name, $self->{table}->key);
 
 	local $self->{writer} = 0;
-	return "TRUNCATE $t CASCADE;\n" . $self->insert(0)
+	return "SET LOCAL replp2p.ddl_lock = force; TRUNCATE $t CASCADE;\n" . $self->insert(0)
 	  . ($self->{table}->has('foreign_key') ? "INSERT INTO ${t}_ref SELECT id::int, $key FROM $t;\n" : '');
 }
 

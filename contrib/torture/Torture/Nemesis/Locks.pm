@@ -1,7 +1,7 @@
 # locks: a client takes locks that others need, and forgets its transaction.
 #
 #	row			some rows of a table
-#	table		a table, for writing
+#	table		a table, for writing, and only on its own node
 #	prepared	some rows, in a prepared transaction, which nobody may end but an operator
 package Torture::Nemesis::Locks;
 
@@ -18,7 +18,7 @@ sub lasts { 15 }
 my $ROWS = 'SELECT count(*) FROM (SELECT FROM %s ORDER BY random() LIMIT 20 FOR UPDATE) x';
 my %LOCK = (
 	row => $ROWS,
-	table => 'LOCK TABLE %s IN SHARE MODE',
+	table => 'SET LOCAL replp2p.ddl_lock = force; LOCK TABLE %s IN SHARE MODE',
 	prepared => "$ROWS; PREPARE TRANSACTION '@{[ PREPARED ]}'");
 
 sub make

@@ -46,6 +46,10 @@ BEGIN
 		WHEN op <= 98 THEN INSERT INTO HOT_emptied VALUES (r % 3000, r) ON CONFLICT (id) DO UPDATE SET v = r;
 		ELSE
 			IF r % 4 = 0 THEN
+				-- half of them wait for no other node, as on each side of a cut
+				IF r % 8 = 0 THEN
+					SET LOCAL replp2p.ddl_lock = force;
+				END IF;
 				TRUNCATE HOT_emptied;
 			END IF;
 	END CASE;

@@ -243,7 +243,7 @@ rp_rewind_end(RpNode *node)
 	pg_atomic_fetch_add_u64(&node->schema->catalog_changes, 1);
 	/* the sponsor's snapshot can have closures, also own ones that were opened meanwhile */
 	pg_atomic_write_u32(&node->closure->are_none, 0);
-	pg_atomic_write_u32(&node->closure->phase, RP_CLOSURE_OPENING);
+	pg_atomic_write_u32(&node->closure->has_news, 1);
 	rp_worker_wake(node, RP_WORKER_APPLY);
 	while ((e = rp_vote_begin(node)) == NULL)
 		rp_worker_wait(node, RP_WORKER_JOIN, LOOK_MS);

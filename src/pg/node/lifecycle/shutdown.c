@@ -38,6 +38,7 @@
 #include "node/progress/progress.h"
 #include "node/status/events.h"
 #include "node/status/faults.h"
+#include "node/subjects/closure_state.h"
 #include "node/subjects/schema_state.h"
 #include "server/callbacks.h"
 #include "server/interrupts.h"
@@ -273,7 +274,7 @@ node_hand_over(RpNode *node, bool has_clients)
 /*
  * Return whether gossip has yet to end this node's turn for schema changes, or to name a
  * tie-breaker. A turn without a commit is withdrawn instead, and only the votes show that others
- * have heard that.
+ * have heard that. Gossip also opens the tables that the last clients have closed.
  */
 static bool
 turn_is_awaited(RpNode *node)
@@ -286,7 +287,7 @@ turn_is_awaited(RpNode *node)
 	LWLockAcquire(&node->schema->lock, LW_SHARED);
 	is_awaited = node->schema->is_voting &&
 				 (!node->schema->facts.retires || node->schema->turn.phase != P2P_TURN_IDLE ||
-				  node->schema->has_votes);
+				  node->schema->has_votes || pg_atomic_read_u32(&node->closure->are_open) == 0);
 	LWLockRelease(&node->schema->lock);
 	if (is_awaited)
 		rp_worker_wake(node, RP_WORKER_GOSSIP);

@@ -1,8 +1,8 @@
 /*
  * closed_tables.h
- *	  The list of closed tables, and the messages that change it.
+ *	  The messages that change the list of closed tables.
  *
- * All functions need a transaction. Lists of tables contain OIDs, and are in CurrentMemoryContext.
+ * All functions need a transaction.
  */
 #ifndef RP_SCHEMA_CLOSURE_CLOSED_TABLES_H
 #define RP_SCHEMA_CLOSURE_CLOSED_TABLES_H
@@ -10,47 +10,30 @@
 #include "postgres.h"
 
 #include "executor/tuptable.h"
-#include "nodes/pg_list.h"
 
-#include "node/subjects/closure_state.h"
+#include "schema/closure/closures.h"
 
-/* Which of the closed tables are meant. */
-typedef enum RpClosed
-{
-	RP_CLOSED_HERE,          /* by this node */
-	RP_CLOSED_HERE_STRICTLY, /* and not only as a precaution */
-	RP_CLOSED_ELSEWHERE,     /* by other nodes; the next four are among these */
-	RP_CLOSED_CAUTIOUSLY,    /* as a precaution */
-	RP_CLOSED_UNCONFIRMED,   /* this node has not confirmed that */
-	RP_CLOSED_OWING,         /* this node has yet to send values of a new column */
-	RP_CLOSED_ENFORCED       /* no write of a client may commit */
-} RpClosed;
-
-/* Return such tables, partitioned ones first. InvalidOid stands for those that this node lacks. */
-List *rp_closed_tables(RpClosed which);
-/* Return the name of a member that has closed a table. */
-char *rp_closed_table_closing_node(Oid table);
-
-/* Close a table and its descendants. InvalidOid stands for all replicated tables. */
-void rp_closed_tables_add(Oid root, RpClosureKind kind);
-/* Open the tables of this node on the other nodes, when this transaction commits. */
-void rp_closed_tables_release(void);
-/* The same, and here, too. */
-void rp_closed_tables_open(void);
-/* Return the slots of the members whose rows can still arrive for tables that this node closes. */
-List *rp_closed_tables_writers(RpNode *node, const List *tables);
-/* Return the slots of all other members whose rows can still arrive for any table. */
+/* Close tables (OIDs) for this node. The caller holds RP_LOCK_CLOSURES. */
+void rp_closed_tables_add(RpNode *node, const RpClosureLabel *label, const List *tables);
+/* End a closure of this node on the other nodes, when this transaction commits. */
+void rp_closed_tables_release(const RpClosure *closure);
+/* Remove a closure from this node's list, and all others without a label if it has none. */
+void rp_closed_tables_forget(const RpClosure *closure);
+/* Tell the other nodes what waits here: char *, from waits.c. */
+void rp_closed_tables_report(const List *waits);
+/* Return the slots of all other members whose rows can still arrive for any table, as OIDs. */
 List *rp_other_writers(RpNode *node);
 
 /* Carry out a row of replp2p.sent_closures that the member in slot `sender` has sent. */
-void rp_closed_tables_receive(int sender, TupleTableSlot *row);
-/* Confirm all closures. The caller has locked the unconfirmed tables against writes. */
-void rp_closed_tables_confirm(void);
+void rp_closed_tables_receive(RpNode *node, int sender, TupleTableSlot *row);
+/* Confirm a closure. The caller holds RP_LOCK_CLOSURES, and has locked the tables against writes.
+ */
+void rp_closed_tables_confirm(RpNode *node, const RpClosure *closure);
+/* In apply: answer the members that have opened a closure before this node could confirm it. */
+void rp_closed_tables_confirm_late(RpNode *node);
 /* Open the tables of former members of which nothing can arrive. Return whether there were any. */
 bool rp_closed_tables_abandon(RpNode *node);
-/* Return the slots of the other members that have closed tables as a precaution. */
-List *rp_closed_tables_cautious(void);
-/* End the precautions of one of these members, on this node. */
+/* End the precautions of a member, on this node. */
 void rp_closed_tables_lapse(int slot);
 
 #endif /* RP_SCHEMA_CLOSURE_CLOSED_TABLES_H */

@@ -57,7 +57,8 @@ rp_tables_drain(RpNode *node, const List *tables)
 {
 	Drain drain = {node, linitial_oid(tables), rp_monotonic_us() + timeout_us()};
 
-	if (list_difference_oid(tables, rp_closed_tables(RP_CLOSED_HERE_STRICTLY)) != NIL)
+	if (rp_own_closure_lacks(rp_closures_read(node), tables, RP_CLOSURE_STRICT) != NIL &&
+		rp_kept_closures(node) == NIL)
 		members_await(&drain);
 	tables_close(&drain, tables);
 	confirmations_await(&drain, tables);
@@ -107,11 +108,10 @@ members_await(const Drain *drain)
 static void
 tables_close(const Drain *drain, const List *tables)
 {
-	if (!rp_own_closure_add(drain->node, tables, RP_CLOSURE_STRICT, drain->deadline_us))
+	if (!rp_own_closure_add_roots(drain->node, tables, RP_CLOSURE_STRICT, drain->deadline_us))
 		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 				errmsg("could not close table \"%s\" in time", get_rel_name(drain->table)),
-				errhint("Another session of this node may be filling a new column. See "
-						"replp2p.health(), and run the command again."));
+				errhint("See replp2p.health(), and run the command again."));
 }
 
 /* Fail, so that apply can go on, and keep the closure for the next attempt. */
@@ -137,36 +137,35 @@ confirmations_await(const Drain *drain, const List *tables)
 	RpWritersWait wait = {0};
 	const List *missing;
 
-	while ((missing = rp_closed_tables_writers(drain->node, tables)) != NIL)
+	while ((missing = rp_own_closure_missing(drain->node, tables)) != NIL)
 	{
 		if (rp_monotonic_us() >= drain->deadline_us)
 			members_miss(drain, missing);
 		if (!rp_writers_pause(drain->node, &wait))
 			attempt_fail(drain);
 	}
+	rp_writers_wait_end(&wait);
 }
 
-/* Return the node of a client, if it keeps a closure for a next attempt. Otherwise NULL. */
-static RpNode *
-keeping_node(void)
+/* Return the closures that the node of a client keeps for a next attempt. */
+static List *
+kept_closures(void)
 {
 	RpNode *node = rp_shared != NULL && !rp_in_worker ? rp_node_current() : NULL;
 
-	return node != NULL && rp_own_closure_is_kept(node) && !rp_owner_is_catalog() &&
-				   !IsInParallelMode()
-			   ? node
-			   : NULL;
+	return node != NULL && !rp_owner_is_catalog() && !IsInParallelMode() ? rp_kept_closures(node)
+																		 : NIL;
 }
 
 /* No rule depends on this wait, so it ends if it is of no use. */
 void
 rp_drain_before_command(void)
 {
-	RpNode *node;
+	const List *kept;
 
-	while ((node = keeping_node()) != NULL &&
-		   rp_closed_tables_writers(node, rp_closed_tables(RP_CLOSED_HERE)) != NIL &&
-		   !rp_blocks_apply(node))
+	while ((kept = kept_closures()) != NIL &&
+		   rp_closures_missing(kept, rp_other_writers(rp_node_current())) != NIL &&
+		   !rp_blocks_apply(rp_node_current()))
 		rp_pause(LOOK_MS, RP_WAIT_SCHEMA_LOCK);
 }
 
@@ -178,7 +177,7 @@ rp_drain_before_query(const QueryDesc *query)
 		query->operation != CMD_SELECT || planned->hasModifyingCTE || planned->rowMarks != NIL;
 	const ListCell *cell;
 
-	foreach(cell, locks && keeping_node() != NULL ? rp_closed_tables(RP_CLOSED_HERE) : NIL)
+	foreach(cell, locks ? rp_closures_tables(kept_closures()) : NIL)
 	{
 		if (list_member_oid(planned->relationOids, lfirst_oid(cell)))
 			rp_drain_before_command();

@@ -6,11 +6,14 @@
  * of other nodes. Without it, all nodes still end with the same rows (late_rows/), but a late row
  * can empty a column that the migration has filled, or violate a new constraint.
  *
- * So a precaution never fails a command. It goes on without a member that
+ * So a member never makes a precaution fail. It goes on without a member that
  *
  *	  - is down or joining, at once;
  *	  - has not confirmed within WAIT_US. Later precautions of the turn do not wait for it;
  *	  - has rows that wait for a lock of this transaction.
+ *
+ * The wait for an earlier closure of another transaction does not count: it is an ordinary wait for
+ * a lock.
  *
  * It also lapses on a member that does not hear this node any more (confirm.c).
  *
@@ -35,6 +38,8 @@
 #include "tables/tables.h"
 
 #define WAIT_US (5 * USECS_PER_SEC)
+/* A closure can be in the list for a moment after its transaction has ended. */
+#define MIN_TIMEOUT_US USECS_PER_SEC
 /* A slow member gets another chance after this time. A leader has no turns that would end. */
 #define SLOW_US (60 * USECS_PER_SEC)
 /* A script has ended when its session has been idle for so long. */
@@ -46,7 +51,7 @@ static bool blocks_apply = false; /* no confirmation can arrive during this tran
 
 static List *tables_to_close(RpNode *node, const List *tables);
 static List *awaited_of(RpNode *node, const List *slots);
-static void confirmations_await(RpNode *node, const List *tables, int64 deadline_us);
+static void confirmations_await(RpNode *node, const List *tables, int64 until_us);
 static void slow_note(RpNode *node, const List *slots);
 
 /* A precaution must not run into statement_timeout. It ignores lock_timeout for the same reason. */
@@ -79,7 +84,7 @@ rp_precaution_take(RpNode *node, const List *tables)
 		rp_precaution_turn_follow(node);
 		if ((tables = tables_to_close(node, tables)) == NIL)
 			return false;
-		if (rp_own_closure_add(node, tables, RP_CLOSURE_PRECAUTION, until_us))
+		if (rp_own_closure_add_roots(node, tables, RP_CLOSURE_PRECAUTION, until_us))
 		{
 			confirmations_await(node, tables, until_us);
 			return true;
@@ -119,9 +124,8 @@ rp_precaution_turn_follow(RpNode *node)
 	node->closure->turn = turn;
 }
 
-/* Return whether other members may have written a table or one of its descendants. */
-static bool
-needs_closure(RpNode *node, Oid root)
+bool
+rp_precaution_is_needed(RpNode *node, Oid root)
 {
 	const ListCell *cell;
 
@@ -145,7 +149,7 @@ tables_to_close(RpNode *node, const List *tables)
 
 	foreach(cell, tables)
 	{
-		if (needs_closure(node, lfirst_oid(cell)))
+		if (rp_precaution_is_needed(node, lfirst_oid(cell)))
 			needed = list_append_unique_oid(needed, lfirst_oid(cell));
 	}
 	return needed;
@@ -170,20 +174,56 @@ awaited_of(RpNode *node, const List *slots)
 	return awaited;
 }
 
-static void
-confirmations_await(RpNode *node, const List *tables, int64 deadline_us)
+/* Return whether another transaction is before this one in the queue of a table. */
+static bool
+is_queued(RpNode *node, const List *tables)
 {
+	const List *closures = rp_closures_read(node);
+	const ListCell *own;
+	const ListCell *cell;
+
+	foreach(own, rp_own_closures(closures, tables))
+	{
+		foreach(cell, closures)
+		{
+			if (rp_closure_follows(lfirst(own), lfirst(cell)))
+				return true;
+		}
+	}
+	return false;
+}
+
+static void
+confirmations_await(RpNode *node, const List *tables, int64 until_us)
+{
+	int64 timeout_us = rp_monotonic_us() + Max(LockTimeout * INT64CONST(1000), MIN_TIMEOUT_US);
+	MemoryContext memory =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p precaution", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext caller = MemoryContextSwitchTo(memory);
 	RpWritersWait wait = {0};
 	const List *awaited;
 
 	while (!blocks_apply &&
-		   (awaited = awaited_of(node, rp_closed_tables_writers(node, tables))) != NIL)
+		   (awaited = awaited_of(node, rp_own_closure_missing(node, tables))) != NIL)
 	{
-		if (rp_monotonic_us() >= deadline_us)
+		if (is_queued(node, tables))
+		{
+			if (LockTimeout > 0 && rp_monotonic_us() >= timeout_us)
+				ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+						errmsg("canceling statement due to lock timeout"),
+						errdetail("Another transaction of the group has closed the table."),
+						errhint("Run the transaction again."));
+			until_us = deadline_us();
+		}
+		if (rp_monotonic_us() >= until_us)
 			slow_note(node, awaited);
 		else
 			blocks_apply = !rp_writers_pause(node, &wait);
+		MemoryContextReset(memory);
 	}
+	rp_writers_wait_end(&wait);
+	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(memory);
 }
 
 static void
@@ -207,18 +247,17 @@ rp_precaution_wait_again(RpNode *node)
 List *
 rp_precaution_left_out(RpNode *node, Oid table)
 {
-	List *writers = needs_closure(node, table) ? rp_other_writers(node) : NIL;
+	List *writers = rp_precaution_is_needed(node, table) ? rp_other_writers(node) : NIL;
 	const List *unconfirmed;
 	ListCell *cell;
 
-	if (writers == NIL || !rp_own_closure_is_taken() ||
-		!list_member_oid(rp_closed_tables(RP_CLOSED_HERE), table))
+	if (writers == NIL || rp_own_closures(rp_closures_read(node), list_make1_oid(table)) == NIL)
 		return writers;
-	unconfirmed = rp_closed_tables_writers(node, list_make1_oid(table));
+	unconfirmed = rp_own_closure_missing(node, list_make1_oid(table));
 	foreach(cell, writers)
 	{
 		if (!list_member_oid(unconfirmed, lfirst_oid(cell)) &&
-			!node->closure->was_silent[lfirst_oid(cell)])
+			!rp_own_closure_missed(node, (int) lfirst_oid(cell)))
 			writers = foreach_delete_current(writers, cell);
 	}
 	return writers;

@@ -17,10 +17,12 @@ void rp_precaution_turn_follow(RpNode *node);
 /*
  * Close tables (OIDs) and their descendants until the end of the transaction, and wait for the rows
  * that other members have written. InvalidOid and relations that need no closure are skipped. This
- * raises no ERROR of its own: it leaves out the members that do not answer. Returns whether it has
- * waited for rows.
+ * leaves out the members that do not answer, and fails only as a wait for another transaction's
+ * lock does. Returns whether it has waited for rows.
  */
 bool rp_precaution_take(RpNode *node, const List *tables);
+/* Return whether other members may have written a table or one of its descendants. */
+bool rp_precaution_is_needed(RpNode *node, Oid root);
 /* After that call: return the slots of the members whose rows can still arrive for a table. */
 List *rp_precaution_left_out(RpNode *node, Oid table);
 /* Let the next precaution of this node wait for all members again. */

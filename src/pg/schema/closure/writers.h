@@ -31,15 +31,28 @@ char *rp_members_quoted(RpNode *node, const List *slots);
 /* A wait for confirmations. Initialize it with zeros. */
 typedef struct RpWritersWait
 {
-	int pause_ms;
+	int64 looked_us;       /* when it last looked at apply; 0 before the first pause */
 	int64 blocks_since_us; /* when this transaction was first seen to block apply */
 } RpWritersWait;
 
 /*
  * Pause before the next look at the confirmations. Return false instead if they cannot arrive,
- * because apply waits for a lock of this transaction.
+ * because apply waits for a lock of this transaction. Raises an ERROR if it is the victim of a
+ * deadlock (deadlock.c).
  */
 bool rp_writers_pause(RpNode *node, RpWritersWait *wait);
+/* Call this after the last pause, unless an ERROR follows. */
+void rp_writers_wait_end(RpWritersWait *wait);
+
+/* Return the PID of the apply worker, or 0. */
+static inline pid_t
+rp_apply_pid(RpNode *node)
+{
+	return ((volatile RpNode *) node)->workers[RP_WORKER_APPLY].pid;
+}
+
+/* Return the PIDs of the processes for which apply waits at this moment, directly or not. */
+List *rp_apply_blockers(RpNode *node);
 /* Return whether apply waits for a lock of this transaction at this moment. */
 bool rp_blocks_apply(RpNode *node);
 

@@ -427,7 +427,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 	RpCatalog catalog;
 
 	error_context_stack = &callback;
-	rp_closure_gate_overtake(txn->node);
+	rp_closure_gate_overtake_for(txn->node, txn->slot_version.slot);
 	entry->emptied = rp_reloaded_tables(entry);
 	done.reloaded = rp_tables_named(entry->reloaded);
 	if (remedy == DISPLACE)

@@ -18,8 +18,12 @@
  * The closure is a precaution, which can leave out a member. The session then cannot drop another
  * column of the table until the rows of that member have arrived. So the old values still exist.
  *
+ * The drop of such a column makes the closure strict. Suppose that it could lapse, and the node
+ * crashes after the commit, before it has sent that. Another member would then go on writing rows
+ * in the old form, and these would lose both values.
+ *
  * A session that has added no column pays two tests for each statement. Called by hooks.c,
- * publish.c and locked_tables.c.
+ * publish.c, locked_tables.c and lock_statements.c.
  */
 #include "postgres.h"
 
@@ -32,6 +36,8 @@
 #include "utils/snapmgr.h"
 
 #include "rights/actor.h"
+#include "schema/closure/closed_tables.h"
+#include "schema/closure/drain.h"
 #include "schema/closure/precaution.h"
 #include "schema/closure/writers.h"
 #include "schema/send/backfill.h"
@@ -51,6 +57,7 @@ typedef struct NewColumn
 	int64 until_us;  /* when it ceases to be new, monotonic; 0 before the commit */
 	uint64 rows;     /* in which this transaction has set it without a closure */
 	bool is_filling; /* this transaction has closed the table, and sets the column */
+	bool is_filled;  /* it or an earlier one of the session has */
 	List *left_out;  /* slots of the members that the last backfill has not waited for */
 } NewColumn;
 
@@ -236,7 +243,7 @@ fill_note(RpNode *node, const List *columns)
 
 		if (column->is_filling)
 			continue;
-		column->is_filling = true;
+		column->is_filling = column->is_filled = true;
 		list_free(column->left_out);
 		column->left_out = NIL;
 		left_out_add(node, column);
@@ -320,6 +327,7 @@ arrival_require(RpNode *node, const NewColumn *column, const char *name)
 void
 rp_backfill_check(RpNode *node, Oid table, const AlterTableStmt *alter)
 {
+	bool is_strict = false;
 	const List *tables;
 	const ListCell *cell;
 
@@ -331,15 +339,17 @@ rp_backfill_check(RpNode *node, Oid table, const AlterTableStmt *alter)
 		NewColumn *column = lfirst(cell);
 		const char *name;
 
-		if ((!column->is_filling && column->left_out == NIL) ||
-			!list_member_oid(tables, column->table) || (name = column_name(column)) == NULL ||
-			!drops_other_column(alter, name))
+		if (!column->is_filled || !list_member_oid(tables, column->table) ||
+			(name = column_name(column)) == NULL || !drops_other_column(alter, name))
 			continue;
 		if (column->is_filling)
 			left_out_add(node, column);
 		if (column->left_out != NIL)
 			arrival_require(node, column, name);
+		is_strict = true;
 	}
+	if (is_strict && rp_precaution_is_needed(node, table) && rp_other_writers(node) != NIL)
+		rp_tables_drain(node, list_make1_oid(table));
 }
 
 /* A member may have been cut off during a long backfill. */
@@ -373,7 +383,7 @@ rp_backfill_xact_event(XactEvent event)
 			column->until_us = rp_monotonic_us() + NEW_COLUMN_US;
 		column->rows = 0;
 		column->is_filling = false;
-		if (!is_undone && (column->left_out != NIL || rp_monotonic_us() < column->until_us))
+		if (!is_undone && (column->is_filled || rp_monotonic_us() < column->until_us))
 			continue;
 		list_free(column->left_out);
 		pfree(column);

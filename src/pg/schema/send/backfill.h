@@ -22,12 +22,13 @@ void rp_backfill_expect(const RpOutgoing *command);
 void rp_backfill_starts(QueryDesc *query, int eflags);
 /* After the query has run. */
 void rp_backfill_ran(QueryDesc *query);
-/* Before TRUNCATE or LOCK TABLE keeps writers out of some tables: RangeVar *. */
+/* Before TRUNCATE or LOCK TABLE, while these close tables (RangeVar *) only in a migration. */
 void rp_backfill_locks(const List *names);
 
 /*
  * Before an ALTER TABLE that has closed its table: ERROR (object_not_in_prerequisite_state) if it
- * drops a column, and late rows could still empty a column that this session has filled.
+ * drops a column, and late rows could still empty a column that this session has filled. Otherwise
+ * such a command closes the table strictly, and can raise the errors of rp_tables_drain().
  */
 void rp_backfill_check(RpNode *node, Oid table, const AlterTableStmt *alter);
 

@@ -60,7 +60,7 @@ rp_locked_tables_close(const RpOutgoing *command, bool is_alone)
 	tables = list_concat(tables, referenced_tables(statement));
 	tables = list_concat(tables, is_alone ? NIL : named_tables(statement));
 	(void) rp_precaution_take(command->node, tables);
-	if (!is_alone && rp_own_closure_is_taken())
+	if (!is_alone && rp_own_closure_owner() != 0)
 		(void) rp_precaution_take(command->node, further_tables(statement, locked));
 	if (OidIsValid(locked) && IsA(statement, AlterTableStmt))
 		rp_backfill_check(command->node, locked, (AlterTableStmt *) statement);

@@ -95,6 +95,7 @@
 #include "schema/send/if_exists.h"
 #include "schema/send/key_index.h"
 #include "schema/send/local_commands.h"
+#include "schema/send/lock_statements.h"
 #include "schema/send/locked_tables.h"
 #include "schema/send/outgoing.h"
 #include "schema/send/publish.h"
@@ -143,11 +144,7 @@ rp_publish_utility(RpUtilityCall *call)
 		rp_command_kind(statement) != RP_COMMAND_OTHER || rp_command_table_as(statement) != NULL;
 	/* these two lock tables, but do not pass command_lock() */
 	if (IsA(statement, LockStmt) || IsA(statement, TruncateStmt))
-		rp_drain_before_command();
-	if (IsA(statement, TruncateStmt))
-		rp_backfill_locks(((TruncateStmt *) statement)->relations);
-	if (IsA(statement, LockStmt) && ((LockStmt *) statement)->mode >= ShareLock)
-		rp_backfill_locks(((LockStmt *) statement)->relations);
+		rp_lock_statement_close(statement, call->context == PROCESS_UTILITY_TOPLEVEL);
 	if (IsA(statement, ReindexStmt) && rp_publish_is_on())
 		rp_refuse_reindex((ReindexStmt *) statement);
 	if (IsA(statement, ExplainStmt) && rp_command_explained(statement) != NULL &&
@@ -411,7 +408,7 @@ command_end(RpOutgoing *command)
 	if (!command->published)
 		command_publish(command);
 	if (command->lock == RP_OUTGOING_LOCKED && rp_outgoing_count() == command->sent_before &&
-		!rp_own_closure_is_taken())
+		rp_own_closure_owner() == 0)
 		rp_schema_unlock(command->lock_mode, command->had_turn);
 }
 
