@@ -230,7 +230,7 @@ sub turn_is_free
 	my ($self, $name) = @_;
 	$self->eventually($name, q{SELECT holder IS NULL AND voters::text[] @> members AND voters::text[] <@ members
 		FROM replp2p.schema_turn, (SELECT array_agg(node_name::text) FROM replp2p.stat_members
-			WHERE state NOT IN ('left', 'evicted')) m (members)})
+			WHERE state NOT IN ('left', 'evicted') AND dsn NOT LIKE '%hubs=%') m (members)})
 	  or confess "the turn does not end on $name";
 }
 

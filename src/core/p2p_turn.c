@@ -20,7 +20,14 @@
  *					that will ever count, and knows whether the turn is used.
  *
  * The votes of all members are a quorum, too, once all evictions are final. This frees a group
- * that has lost most of its voters.
+ * that has lost most of its voters. It needs the spokes as well: two nodes could each take the
+ * other for a spoke.
+ *
+ * Spokes are often off, so they are no voters, unless no other member is left. They ask for the
+ * turn like any member. A node that renews the voters has applied the last end, and so each change
+ * of a dsn that its author had applied. Therefore two nodes cannot undo each other's voters. An
+ * older release would add the spokes again, so none is removed until all members are updated. None
+ * is added either, because nodes learn of the update at different times.
  *
  * A turn never expires. The server commits before any other node has the command, so a fence could
  * reject that commit only afterwards, with all later transactions of its node.
@@ -50,7 +57,6 @@ static bool is_own_open(const P2pTurnFacts *facts);
 static const P2pTurnMember *member_find(const P2pTurnFacts *facts, const P2pOrigin *origin);
 static bool is_present(const P2pTurnFacts *facts, const P2pOrigin *origin);
 static bool is_alive(const P2pTurnFacts *facts, const P2pOrigin *origin);
-static bool is_voter(const P2pTurnEnd *end, const P2pOrigin *origin);
 static int peer_find(const P2pTurn *turn, const P2pOrigin *origin);
 static void peers_forget(P2pTurn *turn, const P2pTurnFacts *facts);
 static P2pTurnPhase phase_next(P2pTurn *turn, const P2pTurnFacts *facts);
@@ -59,6 +65,10 @@ static bool should_ask(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool is_preceded(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool wants_end(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool voters_are_outdated(const P2pTurnFacts *facts);
+static bool is_next_voter(const P2pTurnFacts *facts, const P2pOrigin *origin);
+static bool has_joined(const P2pTurnFacts *facts, const P2pTurnMember *member);
+static bool only_spokes_are_left(const P2pTurnFacts *facts);
+static bool can_break_ties(const P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *origin);
 static bool tie_breaker_stays(const P2pTurn *turn, const P2pTurnFacts *facts);
 static const P2pOrigin *tie_breaker_choose(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool vote_is_free(const P2pTurn *turn, const P2pTurnNumber *number);
@@ -140,8 +150,8 @@ is_alive(const P2pTurnFacts *facts, const P2pOrigin *origin)
 	return is_present(facts, origin) && member_find(facts, origin)->is_alive;
 }
 
-static bool
-is_voter(const P2pTurnEnd *end, const P2pOrigin *origin)
+bool
+p2p_turn_is_voter(const P2pTurnEnd *end, const P2pOrigin *origin)
 {
 	for (uint32_t i = 0; i < end->nvoters; i++)
 	{
@@ -315,18 +325,21 @@ is_preceded(const P2pTurn *turn, const P2pTurnFacts *facts)
 	return false;
 }
 
-/* Return whether the group needs an end of this node, even of a turn without a command. */
+/*
+ * Return whether the group needs an end of this node, even of a turn without a command. A spoke
+ * leaves that to the voters: it can be switched off at any moment, and would keep their votes.
+ */
 static bool
 wants_end(const P2pTurn *turn, const P2pTurnFacts *facts)
 {
 	const P2pTurnEnd *end = &facts->turn_log.end;
 
-	return voters_are_outdated(facts) ||
-		   (end->nvoters % 2 == 0 && p2p_origin_equal(&end->tie_breaker, &facts->self) &&
-			tie_breaker_choose(turn, facts) != &facts->self);
+	return is_next_voter(facts, &facts->self) &&
+		   (voters_are_outdated(facts) ||
+			(end->nvoters % 2 == 0 && p2p_origin_equal(&end->tie_breaker, &facts->self) &&
+			 tie_breaker_choose(turn, facts) != &facts->self));
 }
 
-/* Voters are added and removed only once each. So nodes that disagree cannot undo each other. */
 static bool
 voters_are_outdated(const P2pTurnFacts *facts)
 {
@@ -334,39 +347,81 @@ voters_are_outdated(const P2pTurnFacts *facts)
 	bool is_outdated = false;
 
 	for (uint32_t i = 0; i < end->nvoters; i++)
-		is_outdated |= !is_present(facts, &end->voters[i]);
+		is_outdated |= !is_next_voter(facts, &end->voters[i]);
 	for (uint32_t i = 0; i < facts->nmembers; i++)
 	{
-		const P2pTurnMember *member = &facts->members[i];
+		const P2pOrigin *member = &facts->members[i].origin;
 
-		is_outdated |= !member->is_gone && member->can_vote && !is_voter(end, &member->origin);
+		is_outdated |= !p2p_turn_is_voter(end, member) && is_next_voter(facts, member);
 	}
 	return is_outdated;
 }
 
-/* Return whether the tie-breaker stays, because this turn only renews the voters. */
+/* Return whether an end that this node writes now names a member as a voter. */
+static bool
+is_next_voter(const P2pTurnFacts *facts, const P2pOrigin *origin)
+{
+	const P2pTurnMember *member = member_find(facts, origin);
+
+	if (member == NULL || !has_joined(facts, member))
+		return false;
+	if (!member->is_spoke || only_spokes_are_left(facts))
+		return true;
+	return p2p_turn_is_voter(&facts->turn_log.end, origin) && !facts->all_are_updated;
+}
+
+/* Return whether a member is present, and this node or the author of the last end saw it active. */
+static bool
+has_joined(const P2pTurnFacts *facts, const P2pTurnMember *member)
+{
+	return !member->is_gone &&
+		   (member->can_vote || p2p_turn_is_voter(&facts->turn_log.end, &member->origin));
+}
+
+static bool
+only_spokes_are_left(const P2pTurnFacts *facts)
+{
+	for (uint32_t i = 0; i < facts->nmembers; i++)
+	{
+		if (!facts->members[i].is_spoke && has_joined(facts, &facts->members[i]))
+			return false;
+	}
+	return true;
+}
+
+/* Return whether another member is a next voter that lives, and does not retire. */
+static bool
+can_break_ties(const P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *origin)
+{
+	int i = peer_find(turn, origin);
+
+	return i >= 0 && !turn->record.peers[i].retires && is_alive(facts, origin) &&
+		   is_next_voter(facts, origin);
+}
+
+/* Return whether the tie-breaker stays: this turn only renews the voters, or is that of a spoke. */
 static bool
 tie_breaker_stays(const P2pTurn *turn, const P2pTurnFacts *facts)
 {
-	const P2pOrigin *tie_breaker = &facts->turn_log.end.tie_breaker;
-	int i = peer_find(turn, tie_breaker);
-
-	return !is_open(&facts->turn_log) && i >= 0 && is_alive(facts, tie_breaker) &&
-		   !turn->record.peers[i].retires;
+	return (!is_open(&facts->turn_log) || !is_next_voter(facts, &facts->self)) &&
+		   can_break_ties(turn, facts, &facts->turn_log.end.tie_breaker);
 }
 
-/* Return this node, or, if it retires, a living voter that does not. */
+/* Return this node. If it retires or is no voter, prefer a voter that can break ties. */
 static const P2pOrigin *
 tie_breaker_choose(const P2pTurn *turn, const P2pTurnFacts *facts)
 {
-	for (uint32_t i = 0; i < turn->record.npeers && facts->retires; i++)
-	{
-		const P2pTurnPeer *peer = &turn->record.peers[i];
+	bool votes = is_next_voter(facts, &facts->self);
 
-		if (!peer->retires && is_alive(facts, &peer->origin) &&
-			(member_find(facts, &peer->origin)->can_vote ||
-			 is_voter(&facts->turn_log.end, &peer->origin)))
-			return &peer->origin;
+	for (uint32_t i = 0; i < turn->record.npeers && (facts->retires || !votes); i++)
+	{
+		if (can_break_ties(turn, facts, &turn->record.peers[i].origin))
+			return &turn->record.peers[i].origin;
+	}
+	for (uint32_t i = 0; i < facts->nmembers && !votes; i++)
+	{
+		if (is_next_voter(facts, &facts->members[i].origin))
+			return &facts->members[i].origin;
 	}
 	return &facts->self;
 }
@@ -499,10 +554,7 @@ p2p_turn_end(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnEnd *end)
 													  : *tie_breaker_choose(turn, facts);
 	for (uint32_t i = 0; i < facts->nmembers; i++)
 	{
-		const P2pTurnMember *member = &facts->members[i];
-
-		if (!member->is_gone &&
-			(member->can_vote || is_voter(&facts->turn_log.end, &member->origin)))
-			end->voters[end->nvoters++] = member->origin;
+		if (is_next_voter(facts, &facts->members[i].origin))
+			end->voters[end->nvoters++] = facts->members[i].origin;
 	}
 }

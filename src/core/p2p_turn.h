@@ -109,6 +109,7 @@ typedef struct P2pTurnMember
 	bool is_gone;  /* it has left, or was evicted */
 	bool is_alive; /* a guess, on which only progress depends */
 	bool can_vote; /* its join is complete, so it should be a voter */
+	bool is_spoke; /* by the membership that this node has applied */
 } P2pTurnMember;
 
 /* All else that the rules depend on. */
@@ -120,6 +121,7 @@ typedef struct P2pTurnFacts
 	P2pTurnMember members[P2P_MAX_MEMBERS]; /* with this node; without released members */
 	/* No member will apply more transactions of those that are gone than this node has applied. */
 	bool evictions_are_final;
+	bool all_are_updated; /* no member has a release that makes spokes voters */
 	/* Since when a transaction has waited for the turn; 0 = none waits. Any clock will do. */
 	P2pStamp waits_since;
 	bool is_busy; /* a transaction has entered the turn, and `turn_log` may lack its commands */
@@ -135,6 +137,9 @@ void p2p_turn_note_command(P2pTurnLog *turn_log, const P2pTurnNumber *number,
 						   const P2pOrigin *author);
 /* Add the end of a turn to the turn log. The order does not matter. */
 void p2p_turn_note_end(P2pTurnLog *turn_log, const P2pTurnEnd *end);
+
+/* Return whether an end names a member as a voter of the next turn. */
+bool p2p_turn_is_voter(const P2pTurnEnd *end, const P2pOrigin *origin);
 
 /* Take in a message of the member `from`. It is ignored unless that is another present member. */
 void p2p_turn_hear(P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *from,

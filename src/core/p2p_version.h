@@ -57,6 +57,8 @@
 #define P2P_PROTOCOL_FEEDS 2
 /* From this version on, explicit locks of clients hold for the whole group. */
 #define P2P_PROTOCOL_LOCKS 3
+/* From this version on, no member makes a spoke a voter for the turn (p2p_turn.c). */
+#define P2P_PROTOCOL_HUBS_VOTE 3
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

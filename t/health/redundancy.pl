@@ -45,6 +45,7 @@ $g->set('spoke', 'replp2p.minority_writes', 'reject');
 says('spoke', 'one more failure stops writes (4 of 4 members reachable)', 'a spoke is lost with its hub');
 $g->set('spoke', 'replp2p.minority_writes', undef);
 
+$g->eventually('a', q{SELECT state = 'active' FROM replp2p.stat_members WHERE node_name = 'spoke'}) or die 'a does not hear the spoke';
 leader_set($g, 'a');
 says($_, 'writes survive 1 more failure (3 of 3 voters reachable)', "a leader needs a majority of the voters, says $_") foreach qw(a b spoke);
 $g->set('b', 'replp2p.leader_priority', 0);

@@ -10,7 +10,8 @@
  *
  *	  - a member runs a command only after all commands that its author had run, and after no other;
  *	  - no node begins a command while it knows of the open turn of another member;
- *	  - unless a turn was forced, no member ever has to stop at a command for that reason.
+ *	  - unless a turn was forced, no member ever has to stop at a command for that reason;
+ *	  - the tie-breaker is a voter.
  *
  * Rows, the leader, and commands that fail are left out. A failure only puts an event off.
  */
@@ -29,11 +30,12 @@
 
 _Static_assert(NODES *RECORDS <= UINT8_MAX, "a byte names a command");
 
-const char *const event_names[EVENTS] = {"hears",   "hears late",    "applies",   "suspects",
-										 "evicts",  "freezes",       "waits",     "gives up",
-										 "enters",  "forces",        "commits",   "aborts",
-										 "rests",   "ends its turn", "flushes",   "crashes",
-										 "retires", "admits",        "has joined"};
+const char *const event_names[EVENTS] = {"hears",     "hears late",    "applies",    "suspects",
+										 "evicts",    "freezes",       "waits",      "gives up",
+										 "enters",    "forces",        "commits",    "aborts",
+										 "rests",     "ends its turn", "flushes",    "crashes",
+										 "retires",   "admits",        "has joined", "sets its dsn",
+										 "is updated"};
 
 static P2pOrigin
 origin_of(int i)
@@ -89,6 +91,9 @@ record_run(Group *g, int i, int o)
 		case ADMISSION:
 			db->known |= BIT(record->subject);
 			break;
+		case DSN:
+			db->spokes ^= BIT(o);
+			break;
 		case FREEZE:
 			db->frozen[o] |= BIT(record->subject);
 			db->gone |= BIT(record->subject);
@@ -113,9 +118,11 @@ facts_read(const Group *g, int i, P2pTurnFacts *facts)
 			continue;
 		facts->members[facts->nmembers++] =
 			(P2pTurnMember) {origin_of(m), is_gone, (node->suspects & BIT(m)) == 0,
-							 g->nodes[m].has_joined};
+							 g->nodes[m].has_joined,
+							 node->release != OLD && (node->db.spokes & BIT(m)) != 0};
 		facts->evictions_are_final &= is_gone || node->db.frozen[m] == node->db.gone;
 	}
+	facts->all_are_updated = node->release == ALL_UPDATED;
 	facts->waits_since = node->waits_since;
 	facts->is_busy = node->is_busy;
 	facts->is_idle = node->is_idle;
@@ -210,6 +217,8 @@ turn_end(Group *g, int i, const P2pTurnFacts *facts)
 	record.subject = (uint8_t) (end.tie_breaker.id.bytes[0] - 1);
 	for (uint32_t v = 0; v < end.nvoters; v++)
 		record.voters |= BIT(end.voters[v].id.bytes[0] - 1);
+	if ((record.voters & BIT(record.subject)) == 0)
+		g->wrong = "the tie-breaker is no voter";
 	return record_write(g, i, record);
 }
 
@@ -295,6 +304,7 @@ node_admit(Group *g, int i)
 			return false;
 		g->sponsors |= BIT(i);
 		joiner->exists = joiner->is_idle = true;
+		joiner->release = g->nodes[i].release == OLD ? OLD : UPDATED;
 		joiner->db = g->nodes[i].db;
 		node_flush(joiner);
 		node_step(g, j);
@@ -360,6 +370,18 @@ static bool
 flag_set(bool *flag)
 {
 	return !*flag && (*flag = true);
+}
+
+static bool
+node_update(Group *g, int i)
+{
+	Node *node = &g->nodes[i];
+	bool is_possible = node->release != ALL_UPDATED;
+
+	for (int m = 0; m < NODES && node->release == UPDATED; m++)
+		is_possible &= g->nodes[m].release != OLD;
+	node->release = (uint8_t) (node->release - is_possible);
+	return is_possible;
 }
 
 /* An event that concerns two nodes. */
@@ -442,6 +464,10 @@ own_happen(Group *g, Event event, int i)
 			return true;
 		case ADMIT:
 			return (g->evicted & BIT(i)) == 0 && node->has_joined && node_admit(g, i);
+		case SET_DSN:
+			return record_write(g, i, (Record) {.kind = DSN});
+		case UPDATE:
+			return node_update(g, i);
 		default:
 			return flag_set(&node->has_joined);
 	}
@@ -450,7 +476,7 @@ own_happen(Group *g, Event event, int i)
 bool
 group_happen(Group *g, Event event, int i, int other)
 {
-	bool adds_work = event == WAIT || event == RETIRE;
+	bool adds_work = event == WAIT || event == RETIRE || event == SET_DSN;
 
 	if (!is_working(g, i) || (adds_work && g->nodes[i].db.applied[i] >= RECORDS - SPARE_RECORDS))
 		return false;
@@ -558,25 +584,79 @@ all_change(Group g, uint8_t down, const char *fault)
 	return g.wrong == NULL && waits ? fault : g.wrong;
 }
 
-/* In a copy of the group, stop one node. With one other member, it must stop cleanly. */
+/* In a copy of the group, stop one node. One of two voters must stop cleanly. */
 static const char *
-others_change(Group g, int i, int members)
+others_change(Group g, int i, int voters)
 {
-	g.nodes[i].retires = members == 2;
+	g.nodes[i].retires = voters == 2;
 	group_work(&g, 0);
 	return all_change(g, BIT(i), "the schema cannot be changed while one node is down");
+}
+
+/*
+ * In a copy of the group, let a spoke work until it has heard the others, and then switch it off.
+ * Meanwhile a node joins. The spoke has run no command, so the others must not have to wait for it.
+ */
+static const char *
+spoke_leaves_during_join(Group g, int spoke, int hub)
+{
+	if (!group_happen(&g, ADMIT, hub, hub))
+		return NULL;
+	for (int i = 0; i < NODES; i++)
+		g.nodes[i].has_joined = g.nodes[i].exists;
+	node_work(&g, spoke, 0);
+	for (int i = 0; i < NODES; i++)
+	{
+		if (is_up(&g, i, 0) && group_happen(&g, HEAR, i, spoke))
+			node_step(&g, i);
+	}
+	return all_change(g, BIT(spoke), "a spoke without a command has taken the turn with it");
+}
+
+/* Update all nodes. Return the fault if the group then depends on a node that it can spare. */
+static const char *
+spares_check(Group *g)
+{
+	const char *wrong;
+	uint8_t members = 0;
+	uint8_t spokes = 0;
+	int voters = 0;
+	int hub = -1;
+
+	for (int i = 0; i < NODES; i++)
+	{
+		g->nodes[i].release = ALL_UPDATED;
+		members |= is_up(g, i, 0) ? BIT(i) : 0;
+		spokes |= is_up(g, i, 0) ? g->nodes[i].db.spokes & BIT(i) : 0;
+	}
+	/* without a hub, the spokes vote */
+	spokes = spokes == members ? 0 : spokes;
+	for (int i = 0; i < NODES; i++)
+	{
+		if ((members & ~spokes & BIT(i)) == 0)
+			continue;
+		voters++;
+		hub = i;
+	}
+	group_work(g, 0);
+	wrong = all_change(*g, spokes, "the schema cannot be changed while the spokes are off");
+	for (int i = 0; i < NODES && wrong == NULL; i++)
+	{
+		if (spokes & BIT(i))
+			wrong = spoke_leaves_during_join(*g, i, hub);
+		else if ((members & BIT(i)) != 0 && voters > 1)
+			wrong = others_change(*g, i, voters);
+	}
+	return wrong;
 }
 
 void
 group_check_end(Group *g)
 {
-	int members = 0;
-
 	for (int i = 0; i < NODES; i++)
 	{
 		g->nodes[i].waits_since = g->nodes[i].waits_since != 0 && is_up(g, i, 0) ? FIRST : 0;
 		g->nodes[i].retires = false;
-		members += is_up(g, i, 0);
 	}
 	group_work(g, 0);
 	if (g->wrong == NULL && !group_is_equal(g))
@@ -588,9 +668,6 @@ group_check_end(Group *g)
 	if (g->wrong == NULL)
 		g->wrong = any_waits_first(g) ? "a transaction waits for ever"
 									  : all_change(*g, 0, "a node never gets the turn");
-	for (int i = 0; i < NODES && g->wrong == NULL && members > 1; i++)
-	{
-		if (is_up(g, i, 0))
-			g->wrong = others_change(*g, i, members);
-	}
+	if (g->wrong == NULL)
+		g->wrong = spares_check(g);
 }

@@ -20,6 +20,7 @@ typedef enum RecordKind
 	COMMAND,
 	END,
 	ADMISSION,
+	DSN,   /* its author becomes a spoke, or stops being one */
 	FREEZE /* the first one of a node is its eviction */
 } RecordKind;
 
@@ -42,8 +43,17 @@ typedef struct Database
 	uint8_t known;         /* the present and former members */
 	uint8_t gone;          /* the former ones */
 	uint8_t frozen[NODES]; /* by each node */
-	uint8_t last_command;  /* 0 = none */
+	uint8_t spokes;
+	uint8_t last_command; /* 0 = none */
 } Database;
+
+/* How far a node is in the update from a release whose spokes are voters. */
+typedef enum Release
+{
+	ALL_UPDATED, /* and the node has learned that */
+	UPDATED,
+	OLD
+} Release;
 
 typedef struct Node
 {
@@ -54,6 +64,7 @@ typedef struct Node
 	Database flushed; /* what survives a crash, and what other nodes can get */
 	Record log[RECORDS];
 	uint8_t suspects; /* the nodes that it takes for dead */
+	uint8_t release;
 	uint8_t waits_since;
 	uint8_t entered_after; /* last_command when the open schema transaction began */
 	bool is_busy;
@@ -96,6 +107,8 @@ typedef enum Event
 	RETIRE, /* or go into service again */
 	ADMIT,
 	FINISH_JOIN,
+	SET_DSN,
+	UPDATE, /* go to the next Release */
 	EVENTS
 } Event;
 
@@ -111,7 +124,7 @@ bool group_happen(Group *g, Event event, int i, int other);
 void node_step(Group *g, int i);
 /*
  * Repair all faults, and let the work end. Then check that the nodes are equal, and that they can
- * change the schema, also while one of them is down. It may set g->wrong.
+ * change the schema, also while one of them is down, or all spokes are. It may set g->wrong.
  */
 void group_check_end(Group *g);
 

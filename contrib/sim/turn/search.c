@@ -30,6 +30,7 @@ static const Setting settings[] = {{"three transactions", {[WAIT] = 3}},
 									{[WAIT] = 2, [GIVE_UP] = 1, [ABORT] = 1}},
 								   {"a node that retires", {[WAIT] = 2, [RETIRE] = 1}},
 								   {"an eviction", {[WAIT] = 2, [EVICT] = 1}},
+								   {"nodes that become spokes", {[WAIT] = 1, [SET_DSN] = 2}},
 								   {"force", {[WAIT] = 2, [FORCE] = 1}}};
 
 typedef struct State

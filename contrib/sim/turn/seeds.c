@@ -16,17 +16,21 @@
 #define STEPS 3000
 #define STEPS_OF_WEATHER 250
 #define SLOW_PERCENT 3
+/* So many groups begin with the release whose spokes are voters. */
+#define OLD_PERCENT 30
 
 /* How often each event is tried. */
 static const uint32_t weights[EVENTS] = {
-	[HEAR] = 300,  [HEAR_LATE] = 60, [APPLY] = 150, [SUSPECT] = 20,    [EVICT] = 1,
-	[CLOSE] = 60,  [WAIT] = 30,      [GIVE_UP] = 8, [ENTER] = 80,      [FORCE] = 2,
-	[COMMIT] = 60, [ABORT] = 10,     [REST] = 30,   [END_TURN] = 50,   [FLUSH] = 80,
-	[CRASH] = 6,   [RETIRE] = 4,     [ADMIT] = 2,   [FINISH_JOIN] = 10};
+	[HEAR] = 300,  [HEAR_LATE] = 60, [APPLY] = 150, [SUSPECT] = 20,     [EVICT] = 1,
+	[CLOSE] = 60,  [WAIT] = 30,      [GIVE_UP] = 8, [ENTER] = 80,       [FORCE] = 2,
+	[COMMIT] = 60, [ABORT] = 10,     [REST] = 30,   [END_TURN] = 50,    [FLUSH] = 80,
+	[CRASH] = 6,   [RETIRE] = 4,     [ADMIT] = 2,   [FINISH_JOIN] = 10, [SET_DSN] = 4,
+	[UPDATE] = 6};
 
 /* In how many histories an event never happens. */
 static const uint32_t absent_percent[EVENTS] = {
-	[SUSPECT] = 40, [EVICT] = 40, [FORCE] = 90, [CRASH] = 30, [RETIRE] = 50, [ADMIT] = 40};
+	[SUSPECT] = 40, [EVICT] = 40, [FORCE] = 90,  [CRASH] = 30,
+	[RETIRE] = 50,  [ADMIT] = 40, [SET_DSN] = 40};
 
 typedef struct Step
 {
@@ -80,10 +84,14 @@ static void
 history_run(Group *g, uint64_t seed, bool prints)
 {
 	Random r = {seed};
+	bool is_old;
 	bool allows[EVENTS];
 	bool is_slow[NODES][NODES]; /* of a link; of a node, if both are the same */
 
 	group_init(g, 1 + (int) random_below(&r, NODES));
+	is_old = random_chance(&r, OLD_PERCENT);
+	for (int i = 0; i < NODES; i++)
+		g->nodes[i].release = is_old && g->nodes[i].exists ? OLD : ALL_UPDATED;
 	for (int e = 0; e < EVENTS; e++)
 		allows[e] = !random_chance(&r, absent_percent[e]);
 	for (int step = 0; step < STEPS && g->wrong == NULL; step++)

@@ -241,9 +241,13 @@ static Margin
 schema_margin(RpNode *node, const RpNodeView *view)
 {
 	int votes[RP_MAX_MEMBERS] = {0};
+	int hubs[RP_MAX_MEMBERS];
 	int needed = rp_turn_votes(node, votes);
+	Margin margin = quorum_margin(view, votes, needed, "voters");
 
-	return quorum_margin(view, votes, needed, "voters");
+	if (needed > 0 && view->members[RP_SELF].m.is_spoke)
+		margin = least(margin, any_margin(hubs_find(view, RP_SELF, hubs), "can be the hub"));
+	return margin;
 }
 
 static char *

@@ -272,25 +272,34 @@ member_find(const P2pTurnFacts *facts, const P2pOrigin *origin)
 	return NULL;
 }
 
-/* Return the names of the members that cannot vote now, or NULL if the others are a quorum. */
+/*
+ * Return the names of the members whose votes are missing, or NULL if the others are a quorum. A
+ * spoke that is no voter is missed only if so many voters are gone that all members must agree.
+ */
 static char *
 missing_voters(RpNode *node, const P2pTurnFacts *facts)
 {
 	const P2pTurnEnd *end = &facts->turn_log.end;
 	StringInfo names = makeStringInfo();
 	uint32 halves = 0;
+	uint32 present_halves = 0;
 
 	for (uint32 i = 0; i < end->nvoters; i++)
 	{
 		const P2pTurnMember *voter = member_find(facts, &end->voters[i]);
 
-		if (voter != NULL && !voter->is_gone && voter->is_alive)
-			halves += halves_of(end, &voter->origin);
+		if (voter == NULL || voter->is_gone)
+			continue;
+		present_halves += halves_of(end, &voter->origin);
+		halves += voter->is_alive ? halves_of(end, &voter->origin) : 0;
 	}
 	for (uint32 i = 0; i < facts->nmembers; i++)
 	{
 		const P2pTurnMember *member = &facts->members[i];
 
+		if (member->is_spoke && !p2p_turn_is_voter(end, &member->origin) &&
+			present_halves > end->nvoters)
+			continue;
 		if (!member->is_gone && !(member->is_alive && member->can_vote))
 			appendStringInfo(names, "%s\"%s\"", names->len > 0 ? ", " : "",
 							 name_of(node, &member->origin));

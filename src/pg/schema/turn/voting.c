@@ -43,6 +43,7 @@
 #include "node/progress/contacts.h"
 #include "node/status/faults.h"
 #include "node/status/maintenance.h"
+#include "node/status/protocol.h"
 #include "node/subjects/schema_state.h"
 #include "schema/turn/turn_log.h"
 #include "schema/turn/votes_file.h"
@@ -133,7 +134,8 @@ has_work(RpNode *node)
 	return must_retry_step || state->turn.phase != P2P_TURN_IDLE || state->nwaiting > 0 ||
 		   state->waits_since != state->turn_message.waits_since ||
 		   state->records != turn_log_records || rp_shutdown_has_begun() ||
-		   facts.retires != rp_is_in_maintenance(node);
+		   facts.retires != rp_is_in_maintenance(node) ||
+		   (!facts.all_are_updated && rp_protocol_group(node) >= P2P_PROTOCOL_HUBS_VOTE);
 }
 
 /*
@@ -198,6 +200,7 @@ members_read(RpNode *node)
 
 	/* a node that is about to be unavailable should not remain the tie-breaker */
 	facts.retires = rp_shutdown_has_begun() || rp_is_in_maintenance(node);
+	facts.all_are_updated = rp_protocol_group(node) >= P2P_PROTOCOL_HUBS_VOTE;
 	facts.nmembers = 0;
 	LWLockAcquire(&node->lock, LW_SHARED);
 	is_current = pg_atomic_read_u64(&node->wanted_generation) == node->loaded_generation;
@@ -216,7 +219,8 @@ members_read(RpNode *node)
 										 node->contacts->swim.members[slot].state == P2P_SWIM_ALIVE,
 							 .can_vote =
 								 slot == RP_SELF ||
-								 node->contacts->members[slot].heard_phase == P2P_PHASE_ACTIVE};
+								 node->contacts->members[slot].heard_phase == P2P_PHASE_ACTIVE,
+							 .is_spoke = node->members[slot].is_spoke};
 	}
 	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
