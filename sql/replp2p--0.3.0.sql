@@ -315,7 +315,7 @@ CREATE TABLE replp2p.conflict_history (
 	remote_stamp bigint,
 	relationship text CHECK (relationship IN ('before', 'after', 'concurrent')),	-- NULL: a skipped change, or a join
 	unit integer NOT NULL DEFAULT 0,		-- of an unsent row: src/core/p2p_unsent.h
-	unsent bytea							-- the row that a join has replaced, until acknowledge_conflicts(): rows/row_body.c
+	unsent bytea							-- until acknowledge_conflicts(): the row that a join has replaced (rows/row_body.c), or empty
 );
 CREATE INDEX conflict_history_unsent ON replp2p.conflict_history (id) WHERE unsent IS NOT NULL;
 CREATE INDEX conflict_history_detected_at ON replp2p.conflict_history (detected_at);
@@ -812,7 +812,7 @@ LANGUAGE sql VOLATILE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS
 $$WITH seen AS (UPDATE replp2p.conflict_history SET unsent = NULL
 	WHERE unsent IS NOT NULL AND NOT EXISTS (SELECT FROM replp2p.former_node) RETURNING 1) SELECT count(*) FROM seen$$;
 COMMENT ON FUNCTION replp2p.acknowledge_conflicts() IS
-'say that you have looked at the writes that rejoin() could not publish; they then expire like other conflicts; returns their number';
+'say that you have looked at the writes that rejoin() could not publish, or that were lost to a DROP or TRUNCATE; they then expire like other conflicts; returns their number';
 
 CREATE FUNCTION replp2p.wait_for_ready(timeout interval DEFAULT '10 minutes')
 RETURNS void
@@ -1241,6 +1241,8 @@ CREATE VIEW replp2p.conflicts WITH (security_barrier) AS
 			   ELSE has_table_privilege(c.oid, 'SELECT')
 					AND has_schema_privilege(c.relnamespace, 'USAGE')
 					AND NOT row_security_active(c.oid)
+					-- the role may have got its privilege only after the column was dropped
+					AND (h.conflict_type <> 'column_dropped' OR pg_has_role(c.relowner, 'USAGE'))
 		  END
 	OFFSET 0;
 COMMENT ON VIEW replp2p.conflicts IS
@@ -3223,7 +3225,7 @@ COMMENT ON COLUMN replp2p.conflicts.remote_seq IS 'Node, seq and stamp of the ve
 COMMENT ON COLUMN replp2p.conflicts.local_stamp IS 'Node, seq and stamp of the version that was here.';
 COMMENT ON COLUMN replp2p.conflicts.remote_stamp IS 'Node, seq and stamp of the version that arrived.';
 COMMENT ON COLUMN replp2p.conflicts.relationship IS 'concurrent, or after if the incoming change had seen the other row with its unique value.';
-COMMENT ON COLUMN replp2p.conflicts.message IS 'Error of a custom function, of a merged row, or of a skipped change.';
+COMMENT ON COLUMN replp2p.conflicts.message IS 'Error of a custom function, of a merged row, or of a skipped change; or the table of a row that was lost to a DROP or TRUNCATE.';
 COMMENT ON COLUMN replp2p.conflicts.kept_row IS 'The row that has won. NULL if a delete has won.';
 COMMENT ON COLUMN replp2p.conflicts.lost_row IS 'The row that has lost, and its node. NULL if the two were merged.';
 COMMENT ON COLUMN replp2p.conflicts.lost_origin IS 'The row that has lost, and its node. NULL if the two were merged.';

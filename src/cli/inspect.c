@@ -147,11 +147,14 @@ command_conflicts(void)
 {
 	Session *node = node_open();
 	const char *conflicts =
-		json_fetch(node, psprintf("SELECT * FROM replp2p.conflicts%s ORDER BY id DESC LIMIT %d",
-								  options.table ? psprintf(" WHERE relation = %s::regclass",
-														   table_literal(node))
-												: "",
-								  options.limit));
+		json_fetch(node,
+				   psprintf("SELECT * FROM replp2p.conflicts%s ORDER BY id DESC LIMIT %d",
+							options.table
+								? psprintf(" WHERE CASE conflict_type WHEN 'table_dropped' THEN"
+										   " to_regclass(message) ELSE relation END = %s::regclass",
+										   table_literal(node))
+								: "",
+							options.limit));
 
 	if (options.json)
 		puts(conflicts);
@@ -161,7 +164,9 @@ command_conflicts(void)
 		table_print(
 			json_select(node, conflicts,
 						"r ->> 'id' AS id, (r ->> 'detected_at')::timestamptz(0) AS time,"
-						" r ->> 'relation' AS table, concat_ws(', ', r ->> 'conflict_type',"
+						" CASE r ->> 'conflict_type' WHEN 'table_dropped' THEN r ->> 'message'"
+						" ELSE r ->> 'relation' END AS table,"
+						" concat_ws(', ', r ->> 'conflict_type',"
 						" r ->> 'resolution', r ->> 'message') AS conflict, r ->> 'key' AS key,"
 						" r ->> 'kept_row' AS kept, r ->> 'lost_row' AS lost,"
 						" r ->> 'lost_origin' AS \"lost by\""),

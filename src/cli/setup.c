@@ -302,7 +302,9 @@ command_add(void)
 void
 unsent_warn(Session *node)
 {
-	if (sql_value(node, "SELECT 1 FROM replp2p.conflict_history WHERE unsent IS NOT NULL LIMIT 1",
+	if (sql_value(node,
+				  "SELECT 1 FROM replp2p.conflict_history WHERE unsent IS NOT NULL"
+				  " AND conflict_type = 'replaced' LIMIT 1",
 				  NO_ARGS) != NULL)
 		pg_log_warning("some writes of this node were taken back: see \"replp2p conflicts\"");
 }

@@ -93,6 +93,7 @@ sub _is_reusable
 		_sessions_reset($g, $_) foreach $g->names;
 		_changes_await($g);
 		_objects_drop($g);
+		$g->sql_all('SELECT replp2p.acknowledge_conflicts()');
 		_health_check($g, $_) foreach $g->names;
 		$_->log_forget foreach $g->nodes;
 		1;

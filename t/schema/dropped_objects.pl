@@ -204,6 +204,7 @@ $g->ddl_alone($_, 'DROP TABLE d.excluded') foreach $g->names;
 $g->ddl('DROP SCHEMA d CASCADE');
 everywhere("SELECT count(*) FROM replp2p.$_", 0, "$_ has nothing of dropped tables") foreach @naming;
 goes_on('all is dropped');
+$g->sql_all('SELECT replp2p.acknowledge_conflicts()');    # the rows that a DROP or TRUNCATE had not seen
 everywhere("SELECT string_agg(detail, '; ') FROM replp2p.health() WHERE status <> 'OK'", '', 'health() finds nothing');
 
 $g->stop;

@@ -1,6 +1,7 @@
 -- The latest conflicts for the console, with the two rows column by column.
 -- Values are texts, because JavaScript would round large numbers. Long ones are truncated, after they are compared.
-SELECT coalesce(jsonb_agg(jsonb_build_object('detected_at', detected_at, 'relation', relation::text,
+SELECT coalesce(jsonb_agg(jsonb_build_object('detected_at', detected_at,
+	'relation', CASE conflict_type WHEN 'table_dropped' THEN message ELSE relation::text END,
 	'conflict_type', conflict_type, 'resolution', resolution, 'message', left(message, 500), 'key', left(key::text, 200),
 	'lost_origin', lost_origin, 'has_kept', kept_row IS NOT NULL, 'has_lost', lost_row IS NOT NULL,
 	'columns', ARRAY(

@@ -36,6 +36,7 @@
 #include "apply/former_key.h"
 #include "apply/key.h"
 #include "apply/keyless.h"
+#include "apply/lost_rows.h"
 #include "apply/partition.h"
 #include "apply/run.h"
 #include "conflict/tracked.h"
@@ -113,6 +114,8 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 	/* the apply worker needs the key to certify the change (parallel.c) */
 	if (txn->is_parallel && map->has_key)
 		txn->key_hash = rp_key_hash(map, new_values ? open->incoming : open->old);
+	if (map->has_dropped && (tag == P2P_TAG_INSERT || tag == P2P_TAG_UPDATE))
+		rp_lost_row_if_narrowed(txn, open, tag, old_values, moved.new_values);
 	row_change(txn, open, tag, old_values, new_values);
 	rp_owner_end(&before);
 	if (open->has_triggers || open->is_repacked)

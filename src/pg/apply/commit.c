@@ -85,6 +85,7 @@
 #include "apply/early.h"
 #include "apply/failed_changes.h"
 #include "apply/keyless.h"
+#include "apply/lost_rows.h"
 #include "apply/notifications.h"
 #include "apply/run.h"
 #include "apply/truncate.h"
@@ -461,7 +462,10 @@ items_apply(RpCommit *commit)
 		else if (item.tag == P2P_TAG_TRUNCATE)
 			rp_apply_truncate(txn, item.truncated, item.truncate_flags);
 		else if (item.map == NULL)
-			txn->changes++; /* its table was dropped (schema/late_rows/translate.c) */
+		{
+			rp_lost_row_if_dropped(txn, stream);
+			txn->changes++;
+		}
 		/* a schema change on the origin sends all rows of the table again */
 		else if (item.is_loaded)
 			rp_apply_load_row(txn, item.map, item.new_values);
@@ -480,6 +484,9 @@ items_apply(RpCommit *commit)
 		rp_commit_change_done(commit);
 	}
 	txn->early = false;
+	rp_applying->change = 0;
+	if (txn->is_migration)
+		rp_lost_rows_after_drops(txn);
 }
 
 /* Store the progress of a commit group with several origins. */

@@ -101,6 +101,11 @@ rp_keyless_change(RpApplyTransaction *txn, RpOpenRelation *open, bool has_old, b
 	{
 		if (!table->noted)
 			truncate_keep(table, &table->query.truncated);
+		rp_conflict_record(txn, &(RpConflictRecord) {.is_truncated = true,
+													 .open = open,
+													 .key = has_old ? open->old : NULL,
+													 .remote_row = has_new ? open->incoming : NULL,
+													 .local = table->truncated});
 		return;
 	}
 	found = has_old && row_choose(table, open);

@@ -6,7 +6,8 @@
  * the rows whose versions are not greater than that of the TRUNCATE are deleted. The rows are also
  * deleted if a foreign key of another table refers to them, since the server refuses to truncate
  * then. The referencing table can be an unlogged table, for example, which the origin has truncated
- * and not sent.
+ * and not sent. The deleted rows that the origin had not seen go to the conflict history
+ * (lost_rows.c).
  *
  * Triggers that are ENABLE ALWAYS or ENABLE REPLICA fire on a TRUNCATE. They run as the owner of
  * their table (rights/owner.h), and an error in a trigger makes the TRUNCATE fail. If rows are
@@ -35,6 +36,7 @@
 #include "apply/change.h"
 #include "apply/control.h"
 #include "apply/keyless.h"
+#include "apply/lost_rows.h"
 #include "apply/truncate.h"
 #include "conflict/displaced.h"
 #include "conflict/tracked.h"
@@ -63,6 +65,7 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 	List *rels = NIL;
 	ListCell *cell;
 	bool is_reload = (flags & P2P_TRUNCATE_RELOAD) != 0;
+	bool has_seen_all;
 	bool truncates;
 
 	rp_apply_require_alone(txn);
@@ -78,13 +81,16 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 		rels = lappend(rels, table_open(map->relid, NoLock));
 	}
 	rp_barrier(txn->node, 0); /* now all local changes of these locked tables have versions */
-	truncates = is_reload || (all_is_past(txn) && referencing_add(&rels) &&
+	has_seen_all = is_reload || all_is_past(txn);
+	truncates = is_reload || (has_seen_all && referencing_add(&rels) &&
 							  tables_truncate(rels, (flags & P2P_TRUNCATE_RESTART_SEQS) != 0));
 	foreach(cell, maps)
 	{
 		RpOpenRelation *open = rp_apply_relation_of(txn, lfirst(cell));
 		const RpTableHandlers *handlers = rp_handlers_of(open->map->relid);
 
+		if (!has_seen_all)
+			rp_lost_rows_before_truncate(txn, open);
 		if (handlers != NULL && handlers->tracked)
 			rp_tracked_truncate(txn, open);
 		else if (!truncates && open->map->has_key)

@@ -9,6 +9,11 @@
  * a join has replaced are removed only by age: they may be nowhere else, and later conflicts must
  * not push them out.
  *
+ * The column unsent is set while an entry waits for acknowledge_conflicts(), and no such entry is
+ * removed. Besides the replaced rows, these are the rows that a DROP or TRUNCATE had not seen
+ * (apply/lost_rows.c). Their message is the name of the table, by which health() counts them. A row
+ * of a dropped table has no relation, so that only roles which may read everything see it.
+ *
  * The column relationship compares the incoming change with the version that it met here. It is
  * "concurrent" if the origin of the change had not seen that version, otherwise "after". It cannot
  * be "before", because delivery is causal: no version here has the incoming change in its past. Two
@@ -27,6 +32,8 @@
 
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "p2p_batch.h"
@@ -41,6 +48,7 @@
 #include "support/attempt.h"
 #include "support/settings.h"
 #include "tables/replica_identity.h"
+#include "versions/key_index.h"
 
 /* Prune early when the row limit divided by this number has been written since the last pruning. */
 #define PRUNE_FRACTION 10
@@ -56,6 +64,8 @@ static int64 unpruned = 0;
 
 static void image_of(const RpConflictRecord *record, TupleTableSlot *slot, bool key_only,
 					 RpRowImage *image);
+static bool loses_to_truncate(const RpApplyTransaction *txn, const RpConflictRecord *record);
+static void conflict_insert(RpApplyTransaction *txn, const RpConflictRecord *record);
 static const char *relationship_of(RpApplyTransaction *txn, const RpSlotVersion *local);
 static void history_insert(const RpArg *args);
 static void history_prune(void);
@@ -95,7 +105,7 @@ args_set_image(const RpRowImage *image, RpArg *args, int json, int exact)
 {
 	args[json] = (RpArg) {JSONBOID, image->json, !image->present};
 	if (exact >= 0)
-		args[exact] = (RpArg) {TEXTARRAYOID, image->exact, !image->present};
+		args[exact] = (RpArg) {TEXTARRAYOID, image->exact, image->exact == (Datum) 0};
 }
 
 /* Set the three parameters of a version, to NULL if none is true. */
@@ -107,10 +117,50 @@ args_set_version(const RpSlotVersion *version, bool none, RpArg *args, int slot)
 	args[slot + 2] = (RpArg) {INT8OID, Int64GetDatum(version->stamp), none};
 }
 
-/* Write one row of the history, and count the conflict. */
+static char *
+table_name(Oid relid)
+{
+	return quote_qualified_identifier(get_namespace_name(get_rel_namespace(relid)),
+									  get_rel_name(relid));
+}
+
+/* Return the parameter for the column unsent of a lost row. */
+static RpArg
+arg_awaits(bool awaits_acknowledgement)
+{
+	return rp_arg_bytes(awaits_acknowledgement ? "" : NULL, 0);
+}
+
 void
 rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
 {
+	RpConflictRecord named = *record;
+
+	named.is_truncated |= loses_to_truncate(txn, record);
+	if (named.is_truncated)
+	{
+		named.type = RP_TABLE_TRUNCATED_TYPE;
+		named.message = table_name(record->open->map->relid);
+	}
+	conflict_insert(txn, &named);
+}
+
+/* Return whether a TRUNCATE has overruled a change, whatever was written to its key since. */
+static bool
+loses_to_truncate(const RpApplyTransaction *txn, const RpConflictRecord *record)
+{
+	RpSlotVersion truncated;
+
+	return !record->incoming_wins && !record->none_lost &&
+		   rp_keyindex_tombstone(record->open->map->relid, (RpKeyHash) {0}, &truncated) &&
+		   rp_slot_version_compare(&truncated, &txn->slot_version) > 0;
+}
+
+/* Write one row of the history, and count the conflict. */
+static void
+conflict_insert(RpApplyTransaction *txn, const RpConflictRecord *record)
+{
+	bool awaits = record->is_truncated && (record->incoming_wins || record->remote_row != NULL);
 	const char *type = record->type ? record->type : p2p_conflict_name(record->conflict);
 	const char *resolution = record->resolution      ? record->resolution
 							 : record->incoming_wins ? "apply_remote"
@@ -123,6 +173,9 @@ rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
 	args[C_RESOLUTION] = rp_arg_text(resolution);
 	args[C_MESSAGE] = rp_arg_text(record->message);
 	image_of(record, record->key, true, &image);
+	/* revert_conflict() must insert the row even if the table has an equal one */
+	if (record->is_truncated && !record->open->map->has_key)
+		image.exact = (Datum) 0;
 	args_set_image(&image, args, C_KEY, C_KEY_IMAGE);
 	image_of(record, record->local_row, false, &image);
 	args_set_image(&image, args, C_LOCAL_ROW, C_LOCAL_IMAGE);
@@ -137,15 +190,49 @@ rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
 	args_set_version(&record->local, record->local.seq == 0, args, C_LOCAL_SLOT);
 	args_set_version(&txn->slot_version, false, args, C_REMOTE_SLOT);
 	args[C_RELATIONSHIP] = rp_arg_text(relationship_of(txn, &record->local));
-	args[C_UNSENT] = rp_arg_bytes(NULL, 0);
+	args[C_UNSENT] = arg_awaits(awaits);
 	args[C_UNIT] = rp_arg_int4(P2P_WITHHELD);
 
 	history_insert(args);
 	rp_conflict_count(txn->node, record->open->map->relid, type);
 	txn->conflicts++;
 	/* the apply worker must not meet rows of the history that a parallel worker has locked */
-	if (!txn->is_parallel && ++unpruned > rp_conflict_history_rows / PRUNE_FRACTION)
+	if (!txn->is_parallel && !record->is_truncated &&
+		++unpruned > rp_conflict_history_rows / PRUNE_FRACTION)
 		history_prune();
+}
+
+void
+rp_conflict_keep_dropped(RpApplyTransaction *txn, const RpDroppedRow *row)
+{
+	static const RpRowImage none = {0};
+	bool has_table = OidIsValid(row->relation);
+	const char *type = has_table ? RP_COLUMN_DROPPED_TYPE : RP_TABLE_DROPPED_TYPE;
+	RpArg args[C_COUNT];
+
+	args[C_RELATION] = rp_arg_oid(row->relation);
+	args[C_TYPE] = rp_arg_text(type);
+	args[C_RESOLUTION] = rp_arg_text("keep_local");
+	args[C_MESSAGE] = rp_arg_text(has_table ? table_name(row->relation)
+											: quote_qualified_identifier(row->schema, row->table));
+	args_set_image(&row->key, args, C_KEY, C_KEY_IMAGE);
+	args[C_KEY_IMAGE].isnull |= !row->has_key;
+	args_set_image(&none, args, C_LOCAL_ROW, C_LOCAL_IMAGE);
+	args[C_LOCAL_SIDE] = rp_arg_char(SIDE_DELETE);
+	args_set_image(&row->image, args, C_REMOTE_ROW, C_REMOTE_IMAGE);
+	args[C_REMOTE_SIDE] = rp_arg_char(row->is_delete ? SIDE_DELETE : SIDE_ROW);
+	args_set_image(&none, args, C_APPLIED_ROW, -1);
+	args[C_LOSER] = rp_arg_char('r');
+	args_set_version(&row->dropped, row->dropped.seq == 0, args, C_LOCAL_SLOT);
+	args_set_version(&row->written, false, args, C_REMOTE_SLOT);
+	args[C_RELATIONSHIP] = rp_arg_text("concurrent");
+	/* a copy of the table still has the deleted row */
+	args[C_UNSENT] =
+		arg_awaits(!row->is_delete || OidIsValid(rp_table_of(row->schema, row->table)));
+	args[C_UNIT] = rp_arg_int4(P2P_WITHHELD);
+	history_insert(args);
+	rp_conflict_count(txn->node, row->relation, type);
+	txn->conflicts++;
 }
 
 void
@@ -218,7 +305,10 @@ image_of(const RpConflictRecord *record, TupleTableSlot *slot, bool key_only, Rp
 	rp_owner_begin(open->map->role, &before);
 	rp_owner_next();
 	n = rp_image_columns(desc, slot, leave_out, columns);
-	rp_image_make(columns, n, image);
+	if (record->is_truncated)
+		rp_image_make_whole(columns, n, image);
+	else
+		rp_image_make(columns, n, image);
 	rp_owner_end(&before);
 }
 
@@ -272,7 +362,7 @@ history_prune(void)
 				   SPI_OK_DELETE, days, lengthof(days));
 	rp_catalog_run("DELETE FROM replp2p.conflict_history"
 				   " WHERE id <= (SELECT pg_catalog.max(id) - $1 FROM replp2p.conflict_history)"
-				   " AND conflict_type <> 'replaced'",
+				   " AND conflict_type <> 'replaced' AND unsent IS NULL",
 				   SPI_OK_DELETE, rows, lengthof(rows));
 	rp_catalog_close(&catalog);
 	unpruned = 0;

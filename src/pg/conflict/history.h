@@ -13,7 +13,27 @@
 
 #include "node/slot_version.h"
 #include "rows/relation.h"
+#include "rows/row_image.h"
 #include "rows/transaction.h"
+
+/* The types of the rows that have lost something to a command which had not seen them. */
+#define RP_TABLE_DROPPED_TYPE "table_dropped"
+#define RP_COLUMN_DROPPED_TYPE "column_dropped"
+#define RP_TABLE_TRUNCATED_TYPE "table_truncated"
+
+/* A change whose table or column was dropped. */
+typedef struct RpDroppedRow
+{
+	Oid relation;       /* the table of a dropped column; InvalidOid: the table was dropped */
+	const char *schema; /* the name of the table in the change */
+	const char *table;
+	bool has_key;
+	bool is_delete;
+	RpRowImage key; /* without a key: the old row, if there is one */
+	RpRowImage image;
+	RpSlotVersion written;
+	RpSlotVersion dropped;
+} RpDroppedRow;
 
 /* One conflict, as rp_conflict_record() takes it for the conflict history. */
 typedef struct RpConflictRecord
@@ -26,6 +46,7 @@ typedef struct RpConflictRecord
 	const char *message; /* error message of a custom conflict handler, or NULL */
 	bool incoming_wins; /* the remote change won; if false, revert_conflict() restores remote_row */
 	bool none_lost;     /* the row now combines both sides, so there is no loser to restore */
+	bool is_truncated;  /* a TRUNCATE has won; need not be set if the table has a key */
 	RpOpenRelation *open;
 	TupleTableSlot *key;
 	TupleTableSlot *local_row;
@@ -40,6 +61,8 @@ typedef struct RpConflictRecord
  * 0, the local version is older than every other version.
  */
 void rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record);
+/* The same for a change whose table or column was dropped. */
+void rp_conflict_keep_dropped(RpApplyTransaction *txn, const RpDroppedRow *row);
 /*
  * Save a write that a join replaces in the conflict history: `row`, or the delete of its key. The
  * entry stays until it is published (join/differences/resend.c) or acknowledged. This does not

@@ -343,21 +343,35 @@ rp_check_displaced(RpHealthRun *run)
 			  " FROM (SELECT relation FROM replp2p.displaced_rows LIMIT " MAX_COUNTED ") d");
 }
 
-/* Do several nodes write the same rows all the time? */
+/* Report the entries of the conflict history that wait for acknowledge_conflicts(). */
+static void
+unacknowledged_find(RpHealthRun *run)
+{
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run("SELECT count(*), CASE WHEN conflict_type <> 'replaced' THEN message"
+					   " ELSE '' END FROM replp2p.conflict_history WHERE unsent IS NOT NULL"
+					   " GROUP BY 2 ORDER BY 2",
+					   SPI_OK_SELECT, NULL, 0);
+	for (uint64 i = 0; i < n; i++)
+	{
+		const char *table = TextDatumGetCString(rp_column(i, 2));
+
+		rp_found(run, table[0] == '\0' ? P2P_FOUND_UNSENT : P2P_FOUND_LOST_ROWS,
+				 (RpFacts) {.a = table, .number1 = DatumGetInt64(rp_column(i, 1))});
+	}
+	rp_catalog_close(&catalog);
+}
+
+/* Were writes lost, or do several nodes write the same rows all the time? */
 void
 rp_check_conflicts(RpHealthRun *run)
 {
 	int64 conflicts = run->view->health.conflicts;
-	RpCatalog catalog;
-	int64 unsent;
 
-	rp_catalog_open(&catalog);
-	(void) rp_catalog_run("SELECT count(*) FROM replp2p.conflict_history WHERE unsent IS NOT NULL",
-						  SPI_OK_SELECT, NULL, 0);
-	unsent = DatumGetInt64(rp_column(0, 1));
-	rp_catalog_close(&catalog);
-	if (unsent > 0)
-		rp_found(run, P2P_FOUND_UNSENT, (RpFacts) {.number1 = unsent});
+	unacknowledged_find(run);
 	if (rp_conflict_warning > 0 && conflicts > rp_conflict_warning)
 		rp_found(run, P2P_FOUND_CONFLICTS,
 				 (RpFacts) {.number1 = conflicts, .number2 = rp_conflict_warning});

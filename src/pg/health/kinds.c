@@ -76,6 +76,15 @@ static const RpKind kinds[] = {
 		 "See replp2p.conflicts there, with conflict_type = 'replaced'. A lost_row can also be an "
 		 "older version of its kept_row. Only if it is not, replp2p.revert_conflict() "
 		 "writes it again, on all nodes. Then call replp2p.acknowledge_conflicts()."},
+	[P2P_FOUND_LOST_ROWS] =
+		{"conflicts", WARN,
+		 "writes of table {plain a} that were lost to a DROP or TRUNCATE which had not seen them: "
+		 "{1}",
+		 "As a superuser, see lost_row in replp2p.conflicts there, where message is that name. To "
+		 "get the "
+		 "rows back, call replp2p.revert_conflict() for them in the order of id, on one node only, "
+		 "or insert them where they belong now. To end this warning, call "
+		 "replp2p.acknowledge_conflicts() on each node that has it."},
 	[P2P_FOUND_REJOINS] =
 		{"ready", WARN,
 		 "this node has lost its state, and joins its group again when that is safe{more}",

@@ -83,7 +83,8 @@ rp_join_report(RpNode *node)
 								  "node \"%s\" has joined the group, and is active", name);
 		return;
 	}
-	withheld = rp_catalog_execute("SELECT FROM replp2p.conflict_history WHERE unsent IS NOT NULL",
+	withheld = rp_catalog_execute("SELECT FROM replp2p.conflict_history WHERE unsent IS NOT NULL"
+								  " AND conflict_type = 'replaced'",
 								  SPI_OK_SELECT, NULL, 0);
 	rp_event_report_at_commit(
 		node, (RpEvent) {RP_EVENT_RETURNED}, "node \"%s\" has joined the group again; %s", name,

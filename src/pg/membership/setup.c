@@ -303,8 +303,13 @@ rp_setup_insert(const RpNewNode *node)
 	rp_applied_vector_clear();
 	for (size_t i = 0; i < lengthof(former); i++)
 		rp_catalog_run(psprintf("DELETE FROM replp2p.%s", former[i]), SPI_OK_DELETE, NULL, 0);
-	rp_catalog_run("DELETE FROM replp2p.conflict_history WHERE conflict_type <> 'replaced'",
+	rp_catalog_run("DELETE FROM replp2p.conflict_history WHERE conflict_type <> 'replaced'"
+				   " AND unsent IS NULL",
 				   SPI_OK_DELETE, NULL, 0);
+	/* the slots of the lost rows that stay will belong to other members */
+	rp_catalog_run("UPDATE replp2p.conflict_history SET local_slot = NULL, remote_slot = NULL"
+				   " WHERE remote_slot IS NOT NULL",
+				   SPI_OK_UPDATE, NULL, 0);
 	{
 		RpArg args[] = {
 			rp_arg_bytes(&me->self.id, P2P_ID_SIZE),

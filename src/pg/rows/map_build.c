@@ -162,8 +162,9 @@ map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 
 		column->attno = -1;
 		map->key_was_sent |= (map->remote.columns[i].flags & P2P_COLUMN_KEY) != 0;
+		map->has_dropped |= name[0] == '\0';
 		if (name[0] == '\0')
-			continue; /* dropped since */
+			continue;
 		for (int a = 0; a < desc->natts; a++)
 		{
 			att = TupleDescAttr(desc, a);

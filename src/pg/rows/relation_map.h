@@ -93,6 +93,7 @@ typedef struct RpRelationMap
 	int natts;
 	RpColumnMap *columns;       /* one element for each column of remote */
 	bool converts;              /* at least one column had another type, and needs a conversion */
+	bool has_dropped;           /* at least one column has been dropped since */
 	bool has_key;               /* rows are identified by a key; if false, by all their values */
 	bool key_was_sent;          /* the table had a key on the origin */
 	struct RpRowHasher *hasher; /* cache for rp_row_values_hash(); NULL until it is needed */

@@ -203,7 +203,8 @@ is_stored_already(const RpOpenRelation *open, int a)
  * Build in `store` the row to write: the incoming values, and for other columns those of base (the
  * local row), or defaults if base is NULL.
  *
- * An unchanged TOAST value that was not sent keeps its local value (capture/decode_toast.c).
+ * An unchanged TOAST value that was not sent keeps its local value (capture/decode_toast.c). So
+ * does a dropped column, and apply/dropped_values.c relies on that.
  */
 void
 rp_row_build(RpOpenRelation *open, TupleTableSlot *base)

@@ -32,6 +32,8 @@ typedef struct Room
 } Room;
 
 #define FULL_ROOM ((Room) {RP_MAX_IMAGE_BYTES, 8 * RP_MAX_IMAGE_BYTES})
+/* A jsonb has 256 MB at most, and the text of a bytea is twice as large as the value. */
+#define JSONB_ROOM ((Room) {4 * RP_MAX_IMAGE_BYTES, 7 * RP_MAX_IMAGE_BYTES})
 #define TOO_LARGE "<too large to show>"
 /* A larger array is shown as a string. to_jsonb() needs about 100 bytes for each element. */
 #define MAX_ARRAY_BYTES (64 * 1024)
@@ -124,11 +126,9 @@ image_exact(const RpImageColumn *columns, int ncolumns)
 }
 
 /* Create both forms of an image, unless the row is too large. */
-void
-rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
+static void
+image_make(const RpImageColumn *columns, int ncolumns, Room room, RpRowImage *image)
 {
-	Room room = FULL_ROOM;
-
 	memset(image, 0, sizeof(*image));
 	for (int i = 0; i < ncolumns; i++)
 	{
@@ -138,6 +138,20 @@ rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
 	image->exact = image_exact(columns, ncolumns);
 	image->json = json_build(columns, ncolumns);
 	image->present = true;
+}
+
+void
+rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
+{
+	image_make(columns, ncolumns, FULL_ROOM, image);
+}
+
+void
+rp_image_make_whole(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
+{
+	image_make(columns, ncolumns, JSONB_ROOM, image);
+	if (!image->present)
+		*image = (RpRowImage) {.present = true, .json = rp_image_json(columns, ncolumns)};
 }
 
 static void

@@ -41,7 +41,7 @@ typedef struct RpRowImage
 {
 	bool present; /* false if there is no such row, or if it exceeds RP_MAX_IMAGE_BYTES */
 	Datum json;   /* the row as jsonb, for reading and searching */
-	Datum exact;  /* the row as a text[][2] of column names and values, for restoring it */
+	Datum exact;  /* the row as a text[][2] of column names and values, for restoring it; or 0 */
 } RpRowImage;
 
 /*
@@ -58,6 +58,11 @@ int rp_image_generated(TupleDesc desc, TupleTableSlot *slot, RpImageColumn *out)
  * which may be user-defined. So the caller must have switched to the role that may run that code.
  */
 void rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image);
+/*
+ * Like rp_image_make(), for a row that is nowhere else. It may be four times as large. Beyond
+ * that, the image has no exact form, and is that of rp_image_json().
+ */
+void rp_image_make_whole(const RpImageColumn *columns, int ncolumns, RpRowImage *image);
 /* Like rp_image_make(), but return only the jsonb. A note replaces values that do not fit. */
 Datum rp_image_json(const RpImageColumn *columns, int ncolumns);
 

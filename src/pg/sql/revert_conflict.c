@@ -18,6 +18,7 @@
  *	  - A generated column is computed.
  *	  - An identity column that is GENERATED ALWAYS keeps its value in an update, and gets the
  *		value from the image in an insert.
+ *	  - A row whose table was dropped before it arrived goes to the table that has that name now.
  */
 #include "postgres.h"
 
@@ -39,6 +40,7 @@
 #include "utils/ruleutils.h"
 #include "utils/typcache.h"
 
+#include "conflict/history.h"
 #include "membership/setup.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
@@ -226,11 +228,12 @@ loser_read(int64 id, Loser *loser)
 	bool isnull[5];
 
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run(
-			"SELECT relation, loser, CASE loser WHEN 'l' THEN local_side ELSE remote_side END,"
-			" CASE loser WHEN 'l' THEN local_image ELSE remote_image END, key_image"
-			" FROM replp2p.conflict_history WHERE id = $1",
-			SPI_OK_SELECT, args, lengthof(args)) == 0)
+	if (rp_catalog_run("SELECT CASE conflict_type WHEN '" RP_TABLE_DROPPED_TYPE "'"
+					   " THEN coalesce(to_regclass(message)::oid, 0) ELSE relation END,"
+					   " loser, CASE loser WHEN 'l' THEN local_side ELSE remote_side END,"
+					   " CASE loser WHEN 'l' THEN local_image ELSE remote_image END, key_image"
+					   " FROM replp2p.conflict_history WHERE id = $1",
+					   SPI_OK_SELECT, args, lengthof(args)) == 0)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
 				errmsg("conflict " INT64_FORMAT " has been removed from the history", id),
 				errhint("See replp2p.conflict_history_days and replp2p.conflict_history_rows."));

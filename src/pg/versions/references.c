@@ -6,7 +6,7 @@
  * (apply/key.c). In all other cases the value is read here, and the change continues as if it had
  * brought the value. A missing anchor is an error: the local value may be another one.
  *
- * Called by apply/change.c, apply/key.c and conflict/key_set_build.c.
+ * Called by apply/change.c, apply/key.c, apply/lost_rows.c and conflict/key_set_build.c.
  */
 #include "postgres.h"
 
@@ -76,14 +76,22 @@ anchor_visit(RpPassTable *table, const P2pValue *values, void *arg)
 		memcpy(MemoryContextAlloc(search->memory, value->length), value->data, value->length);
 }
 
-static P2pValue
-anchor_read(RpNode *node, int slot, const RpRelationMap *map, const P2pValue *values, uint32 column)
+static Search
+anchor_search(RpNode *node, int slot, const P2pValue *reference)
 {
 	Search search = {.memory = CurrentMemoryContext};
 
-	if (p2p_reference_parse(&values[column], &search.reference))
+	if (p2p_reference_parse(reference, &search.reference))
 		rp_log_lookup_as_sent(node, slot, search.reference.seq, search.reference.change,
 							  anchor_visit, &search);
+	return search;
+}
+
+static P2pValue
+anchor_read(RpNode *node, int slot, const RpRelationMap *map, const P2pValue *values, uint32 column)
+{
+	Search search = anchor_search(node, slot, &values[column]);
+
 	if (search.found.data == NULL)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("could not find the value of column \"%s\" of table \"%s.%s\" in the change "
@@ -108,5 +116,22 @@ rp_references_resolve(RpNode *node, int slot, const RpRelationMap *map, const P2
 	for (uint32 i = 0; i < map->remote.ncolumns; i++)
 		resolved[i] =
 			is_needed(map, values, i) ? anchor_read(node, slot, map, values, i) : values[i];
+	return resolved;
+}
+
+const P2pValue *
+rp_references_resolve_found(RpNode *node, int slot, const P2pRelation *described,
+							const P2pValue *values)
+{
+	P2pValue *resolved = palloc_array(P2pValue, Max(described->ncolumns, 1));
+
+	for (uint32 i = 0; i < described->ncolumns; i++)
+	{
+		P2pValue found = {0};
+
+		if (values[i].kind == P2P_VALUE_REFERENCE)
+			found = anchor_search(node, slot, &values[i]).found;
+		resolved[i] = found.data != NULL ? found : values[i];
+	}
 	return resolved;
 }

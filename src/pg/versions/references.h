@@ -22,5 +22,8 @@ bool rp_references_fit(const RpRelationMap *map, const P2pValue *values, TupleTa
  */
 const P2pValue *rp_references_resolve(RpNode *node, int slot, const RpRelationMap *map,
 									  const P2pValue *values);
+/* The same without a local table, and without an ERROR: a reference that is not found stays. */
+const P2pValue *rp_references_resolve_found(RpNode *node, int slot, const P2pRelation *described,
+											const P2pValue *values);
 
 #endif /* RP_VERSIONS_REFERENCES_H */

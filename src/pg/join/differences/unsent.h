@@ -26,7 +26,8 @@ void rp_unsent_decide(const RpBase *base, bool may_publish);
 
 /* SQL: the rows of conflict_history that this join has saved. */
 #define RP_UNSENT_ENTRIES \
-	"unsent IS NOT NULL AND id > (SELECT last_conflict FROM replp2p.local_node)"
+	"unsent IS NOT NULL AND conflict_type = 'replaced'" \
+	" AND id > (SELECT last_conflict FROM replp2p.local_node)"
 
 /*
  * Delete all replicated rows of a table and its partitions, and keep clients out of them. Rows that

@@ -21,6 +21,7 @@
 #include "catalog/pg_namespace.h"
 #include "miscadmin.h"
 #include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
@@ -32,7 +33,7 @@
 /* Columns that are being read. */
 typedef struct Reading
 {
-	bool present; /* values are read only then, because the type of a former column may be gone */
+	bool present; /* the columns after the command are read */
 	RpColumn *columns;
 	uint64 n;
 	uint64 room;
@@ -97,6 +98,14 @@ missing_value(HeapTuple attribute)
 	return isnull ? NULL : rp_output_text(&output, value);
 }
 
+/* Return whether a value from before a command has a text. Its type may be gone or altered. */
+static bool
+is_printable(Oid type)
+{
+	return get_typtype(type) != '\0' &&
+		   (getBaseType(type) < FirstNormalObjectId || type_is_enum(getBaseType(type)));
+}
+
 /* Append an entry that is like `table`, and return it. */
 static RpColumn *
 column_append(Reading *reading, const RpColumn *table)
@@ -131,7 +140,10 @@ attributes_read(Reading *reading, const RpColumn *table, Form_pg_index key)
 		column->collation = att->attcollation;
 		column->required = att->attnotnull;
 		column->computed = att->attgenerated != '\0';
-		column->value = reading->present && att->atthasmissing ? missing_value(lfirst(cell)) : NULL;
+		if (att->atthasmissing && (reading->present || is_printable(att->atttypid)))
+			column->value = missing_value(lfirst(cell));
+		else
+			column->value = NULL;
 		for (int k = key != NULL ? key->indnkeyatts : 0; k > 0; k--)
 		{
 			if (key->indkey.values[k - 1] == att->attnum)

@@ -99,6 +99,7 @@ static bool type_is_used(Oid type);
 static void values_reshaped(Note *note, const List *reshaped);
 static void names_follow(Note *note);
 static void column_added(Note *note, const RpColumn *column, bool keeps_key, bool is_rewritten);
+static void column_dropped(Note *note, const RpColumn *column);
 static void values_follow(Note *note, const RpColumn *column);
 static void value_send(Note *note, const RpColumn *column, const char *state, const char *value);
 static void given_read(Note *note, Datum array);
@@ -233,7 +234,7 @@ table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new,
 		for (; o < nold && old[o].number < new[n].number; o++)
 		{
 			if (old[o].number > 0)
-				change_insert(note, RP_COLUMN_DROPPED, &old[o], "", NULL, true);
+				column_dropped(note, &old[o]);
 		}
 		if (o == nold || old[o].number > new[n].number)
 		{
@@ -255,7 +256,7 @@ table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new,
 	for (; o < nold; o++)
 	{
 		if (old[o].number > 0)
-			change_insert(note, RP_COLUMN_DROPPED, &old[o], "", NULL, true);
+			column_dropped(note, &old[o]);
 	}
 }
 
@@ -479,6 +480,17 @@ column_added(Note *note, const RpColumn *column, bool keeps_key, bool is_rewritt
 	value_send(note, column, known ? VALUE_KNOWN : VALUE_UNKNOWN, value);
 }
 
+/* Record a dropped column, and where the stored rows still have its values. */
+static void
+column_dropped(Note *note, const RpColumn *column)
+{
+	List *texts = list_make1(psprintf("%d", column->number));
+
+	if (column->value != NULL)
+		texts = list_concat(texts, rp_texts_split(column->value));
+	change_insert(note, RP_COLUMN_DROPPED, column, "", rp_texts_join(texts), true);
+}
+
 /* Record an added column whose values follow, with the number of former members (translate.c). */
 static void
 values_follow(Note *note, const RpColumn *column)
@@ -672,9 +684,10 @@ change_insert(Note *note, char change, const RpColumn *column, const char *new_n
 		(RpArg) {INT8OID, captured ? Int64GetDatum((int64) note->made->seq) : (Datum) 0, !captured};
 	args[11] = rp_arg_int8(TransactionIdIsValid(note->xid) ? note->xid : GetCurrentTransactionId());
 	(void) rp_statement_run(&insert, args, lengthof(args));
-	if (change == RP_COLUMN_RENAMED || change == RP_COLUMN_DROPPED || change == RP_COLUMN_RETYPED)
-		rp_stored_rows_alter(column->relation, column->name,
-							 change == RP_COLUMN_RETYPED ? column->name : new_name, value);
+	if (change == RP_COLUMN_RENAMED || change == RP_COLUMN_DROPPED)
+		rp_stored_rows_alter(column->relation, column->name, new_name, NULL);
+	else if (change == RP_COLUMN_RETYPED)
+		rp_stored_rows_alter(column->relation, column->name, column->name, value);
 	else if (change == RP_COLUMN_ADDED && known)
 		rp_stored_rows_alter(column->relation, NULL, column->name, value);
 	/* apply reads the table again (translate.c) */

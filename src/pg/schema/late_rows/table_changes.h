@@ -24,7 +24,10 @@
 #define RP_TABLE_DROPPED 'x'
 /* A column was added. If its value in existing rows is not known, the values are sent later. */
 #define RP_COLUMN_ADDED 'a'
-/* A column was dropped. */
+/*
+ * A column was dropped. The value is a text[] with its number, and with its value in the rows that
+ * are older than the column, if they have one. Release 0.2.0 has stored NULL.
+ */
 #define RP_COLUMN_DROPPED 'd'
 /* A column was renamed. */
 #define RP_COLUMN_RENAMED 'r'

@@ -8,14 +8,14 @@
  * each table (table_changes.c). The changes that the row's transaction had not seen are applied to
  * the description of its table, in the order in which they happened here:
  *
- *	  table dropped		 the row is discarded. A table that was created later under the same name is
- *						 another one
+ *	  table dropped		 the row goes to the conflict history (apply/lost_rows.c). A table that was
+ *						 created later under the same name is another one
  *	  table renamed		 the present name is used
  *	  another owner		 counts as the one that the row's node knows (rows/relation.c compares them)
  *	  column added		 its value is the one that the existing rows got, never a local one: the row
  *						 existed on its own node when the column was added there. If each row got a
  *						 different value, that is sent later: apply/column_values.c
- *	  column dropped	 its value is ignored
+ *	  column dropped	 its value is ignored, and kept in the same way
  *	  column renamed	 the present name is used
  *	  type changed		 its value is converted like those of the existing rows: values/conversion.c
  *	  set NOT NULL		 a NULL is stored only after the constraint was relaxed (relax.c)
@@ -101,6 +101,7 @@ typedef struct Change
 	bool seq_is_news;           /* the table does not have it */
 	TransactionId xid;          /* that made it here */
 	bool indexed;               /* the key index has the versions of its table: rewrites_index() */
+	int dropped_by;             /* of a table's former name: the index of the drop, or 0 */
 	struct Change *earlier;     /* the previous change of its table */
 	struct Change *later;       /* the next one */
 	struct Change *next_rename; /* see `renames` */
@@ -158,7 +159,8 @@ static uint64 seq_of(Change *change);
 static bool is_seen(Change *change, const RpSlotVersion *version, const P2pVector *deps);
 static const RpTranslation *translation_make(const P2pRelation *described,
 											 const RpSlotVersion *version, const P2pVector *deps);
-static Oid table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *deps);
+static Oid table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *deps,
+					 Change **drop);
 static bool seqs_store(void);
 static void changes_forget(void);
 static bool changes_are_stable(P2pVector *stable);
@@ -345,6 +347,7 @@ dropped_void(int drop)
 		if (earlier == NULL || !OidIsValid(earlier->relation))
 			continue;
 		earlier->relation = InvalidOid;
+		earlier->dropped_by = drop;
 		earlier->what.kind = earlier->what.kind == RP_TABLE_RENAMED ? RP_TABLE_DROPPED : '\0';
 	}
 }
@@ -695,6 +698,7 @@ translation_make(const P2pRelation *described, const RpSlotVersion *version, con
 	RpTranslation *now;
 	RpTranslation *read = NULL; /* as the last USING has seen the table */
 	TableChanges own;
+	Change *drop;
 	bool changed;
 
 	if (stale)
@@ -704,7 +708,7 @@ translation_make(const P2pRelation *described, const RpSlotVersion *version, con
 	if (nchanges == 0 || strcmp(described->schema, RP_SCHEMA) == 0)
 		return NULL;
 	now = rp_translation_begin(described);
-	own = changes_of(table_now(now, version, deps));
+	own = changes_of(table_now(now, version, deps, &drop));
 	if (now->name[0] == '\0')
 		return now;
 	changed =
@@ -722,11 +726,12 @@ translation_make(const P2pRelation *described, const RpSlotVersion *version, con
 
 /*
  * Set now to the present name of the table that it names, or to an empty name if the table was
- * dropped. Returns the table, or InvalidOid.
+ * dropped. *drop is then the change that has done so. Returns the table, or InvalidOid.
  */
 static Oid
-table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *deps)
+table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *deps, Change **drop)
 {
+	*drop = NULL;
 	for (Change *change = renames; change != NULL; change = change->next_rename)
 	{
 		if (strcmp(change->what.schema, now->schema) != 0 ||
@@ -746,9 +751,71 @@ table_now(RpTranslation *now, const RpSlotVersion *version, const P2pVector *dep
 			}
 		}
 		now->name[0] = '\0';
+		*drop = change->dropped_by > 0 ? &changes[change->dropped_by] : change;
 		return InvalidOid;
 	}
 	return rp_table_of(now->schema, now->name);
+}
+
+static const RpDrop *
+drop_make(Change *change, bool has_same_type)
+{
+	RpDrop *drop = palloc0_object(RpDrop);
+	List *texts = has_same_type && change->what.value ? rp_texts_split(change->what.value) : NIL;
+
+	drop->by = (RpSlotVersion) {change->slot, seq_of(change)};
+	drop->number = texts != NIL ? pg_strtoint32(linitial(texts)) : 0;
+	drop->unstored_value = list_length(texts) > 1 ? lsecond(texts) : NULL;
+	return drop;
+}
+
+const RpDrops *
+rp_translate_drops(const P2pRelation *described, const RpSlotVersion *version,
+				   const P2pVector *deps)
+{
+	RpTranslation *now;
+	RpTranslation *read = NULL;
+	RpDrops *drops;
+	Change *drop;
+	bool found = false;
+
+	if (stale)
+		changes_load();
+	if (nchanges == 0 || strcmp(described->schema, RP_SCHEMA) == 0)
+		return NULL;
+	now = rp_translation_begin(described);
+	drops = palloc0_object(RpDrops);
+	drops->columns = palloc0_array(const RpDrop *, Max(described->ncolumns, 1));
+	drops->relid = table_now(now, version, deps, &drop);
+	drops->table = drop != NULL ? drop_make(drop, false) : NULL;
+	for (Change *change = changes_of(drops->relid).first; change != NULL; change = change->later)
+	{
+		if (is_seen(change, version, deps))
+			continue;
+		for (uint32 i = 0; change->what.kind == RP_COLUMN_DROPPED && i < described->ncolumns; i++)
+		{
+			if (strcmp(now->columns[i], change->what.column) != 0)
+				continue;
+			drops->columns[i] = drop_make(change, now->retyped[i] == NIL);
+			found = true;
+		}
+		(void) rp_translation_follow(now, &read, described, &change->what);
+	}
+	return found || drop != NULL ? drops : NULL;
+}
+
+bool
+rp_translate_has_dropped(const RpSlotVersion *version)
+{
+	if (stale)
+		changes_load();
+	for (const Change *change = changes; change < changes + nchanges; change++)
+	{
+		if ((change->what.kind == RP_TABLE_DROPPED || change->what.kind == RP_COLUMN_DROPPED) &&
+			change->slot == version->slot && change->seq == version->seq)
+			return true;
+	}
+	return false;
 }
 
 bool

@@ -35,6 +35,32 @@ RpRelationMap *rp_translate_map(const P2pRelation *described, const RpSlotVersio
 RpRelationMap *rp_translate_map_to(const RpRelationMap *map, Oid partition,
 								   const RpSlotVersion *version, const P2pVector *deps);
 
+/* The drop of a table or a column. */
+typedef struct RpDrop
+{
+	RpSlotVersion by; /* its transaction, without the stamp; the seq is 0 until it is captured */
+	/* The number of a column in the stored rows. 0 if it is not known, or the type has changed. */
+	int number;
+	const char *unstored_value; /* of the column, in rows that are older than it; or NULL */
+} RpDrop;
+
+/* What was dropped of a described table. */
+typedef struct RpDrops
+{
+	const RpDrop *table;    /* NULL if the table still exists */
+	Oid relid;              /* then: the local table */
+	const RpDrop **columns; /* and one element for each described column; NULL if that exists */
+} RpDrops;
+
+/*
+ * Return the drops of a table or its columns that a transaction had not seen, or NULL if there are
+ * none. The result is in CurrentMemoryContext.
+ */
+const RpDrops *rp_translate_drops(const P2pRelation *described, const RpSlotVersion *version,
+								  const P2pVector *deps);
+/* Return whether the transaction that is being applied has dropped a table or a column. */
+bool rp_translate_has_dropped(const RpSlotVersion *version);
+
 /* Return whether a transaction had not seen a change of a table (table_changes.h). */
 bool rp_translate_has_missed(Oid relation, char kind, const RpSlotVersion *version,
 							 const P2pVector *deps);
