@@ -40,3 +40,4 @@ CREATE OR REPLACE VIEW replp2p.conflicts WITH (security_barrier) AS
 COMMENT ON COLUMN replp2p.conflicts.message IS 'Error of a custom function, of a merged row, or of a skipped change; or the table of a row that was lost to a DROP or TRUNCATE.';
 COMMENT ON FUNCTION replp2p.acknowledge_conflicts() IS
 'say that you have looked at the writes that rejoin() could not publish, or that were lost to a DROP or TRUNCATE; they then expire like other conflicts; returns their number';
+COMMENT ON COLUMN replp2p.schema_turn.voters IS 'A node needs the votes of more than half of these. They are the members that are no spokes.';

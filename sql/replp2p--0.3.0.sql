@@ -3275,7 +3275,7 @@ COMMENT ON COLUMN replp2p.placements.bytes IS 'Size with indexes on this node; N
 
 COMMENT ON COLUMN replp2p.schema_turn.turn IS 'Number of the first turn that has not ended.';
 COMMENT ON COLUMN replp2p.schema_turn.holder IS 'The node that has this turn, or votes for it. NULL if it is free.';
-COMMENT ON COLUMN replp2p.schema_turn.voters IS 'A node needs the votes of more than half of these.';
+COMMENT ON COLUMN replp2p.schema_turn.voters IS 'A node needs the votes of more than half of these. They are the members that are no spokes.';
 COMMENT ON COLUMN replp2p.schema_turn.tie_breaker IS 'Exactly half of the votes are enough if they include that of this node.';
 COMMENT ON COLUMN replp2p.schema_changes.origin IS 'Node, role and text of the command. A text that may contain a password is only for users who may read all tables.';
 COMMENT ON COLUMN replp2p.schema_changes.role IS 'Node, role and text of the command. A text that may contain a password is only for users who may read all tables.';
