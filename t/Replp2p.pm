@@ -61,11 +61,12 @@ sub needs_extension
 #   no_extension   do not create the extension
 #   install_path   of another server, or of another release: other_release()
 #   initdb         further options of initdb
+#   version        of the SQL objects, if they are to be older than the library
 sub cluster
 {
 	my ($class, $name, %opt) = @_;
 	my $node = Replp2p::Cluster->new($name, $opt{install_path} ? (install_path => $opt{install_path}) : ());
-	my $is_usual = $DB eq 'postgres' && !$opt{no_extension};
+	my $is_usual = $DB eq 'postgres' && !$opt{no_extension} && !$opt{version};
 
 	$node->init(extra => ['--locale=C', '--encoding=UTF8', '--auth=trust', @{ $opt{initdb} || [] }],
 		prepare => $is_usual && \&_prepare);
@@ -78,8 +79,8 @@ sub cluster
 	}
 	return $node if $is_usual || $opt{no_extension};
 
-	$node->safe_psql('postgres', "CREATE DATABASE $DB");
-	create_extension($node);
+	$node->safe_psql('postgres', "CREATE DATABASE $DB") if $DB ne 'postgres';
+	create_extension($node, $DB, $opt{version} && "VERSION '$opt{version}'");
 	return $node;
 }
 

@@ -207,10 +207,13 @@ cases([qw(a b)],
 		my ($g) = @_;
 		my $count = q{SELECT count(*) FROM replp2p.conflicts WHERE message LIKE 'public.many%'};
 
-		$g->ddl("$ROWS; CREATE TABLE many_dropped (id int PRIMARY KEY); CREATE TABLE many_truncated (id int PRIMARY KEY)");
+		$g->ddl("$ROWS; CREATE TABLE many_dropped (id int PRIMARY KEY); CREATE TABLE many_truncated (id int PRIMARY KEY);
+			CREATE TABLE many_without_key (id int)");
 		$g->set($_, 'replp2p.conflict_history_rows', 0), $g->set($_, 'replp2p.conflict_history_days', 1) foreach $g->names;
-		cut_off($g, join('', map { "INSERT INTO many_$_ SELECT generate_series(1, 5000);" } qw(dropped truncated)),
-			'DROP TABLE many_dropped; TRUNCATE many_truncated');
+		cut_off($g, join('', map { <<"SQL" } qw(dropped truncated without_key)), 'DROP TABLE many_dropped; TRUNCATE many_truncated, many_without_key');
+INSERT INTO many_$_ SELECT generate_series(1, 2500);
+DO 'BEGIN FOR i IN 2501..3000 LOOP INSERT INTO many_$_ VALUES (i); COMMIT; END LOOP; END';
+SQL
 		$g->sql('a', q{UPDATE replp2p.conflict_history SET detected_at = now() - interval '2 days'});
 		$g->restart('a', 'immediate');
 		$g->up('a');
@@ -219,8 +222,8 @@ cases([qw(a b)],
 		$g->sync;
 		foreach my $name ($g->names)
 		{
-			is($g->sql($name, $count), 10_000, "$name has each row once");
-			like($g->findings($name, 'conflicts'), qr/many_dropped .*: 5000; .*many_truncated .*: 5000\b/, 'health() counts them');
+			is($g->sql($name, $count =~ s/count\(\*\)/$&, count(DISTINCT message || lost_row)/r), '9000|9000', "$name has each row once");
+			like($g->findings($name, 'conflicts'), qr/many_dropped .*: 3000; .*many_truncated .*: 3000; .*many_without_key .*: 3000\b/, 'health() counts them');
 		}
 		$g->sql_all('SELECT replp2p.acknowledge_conflicts()');
 		$g->write_at_once(a => 'UPDATE t SET n = 1', b => 'UPDATE t SET n = 2');
