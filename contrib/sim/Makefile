@@ -10,6 +10,8 @@
 #   make turn                  the turn for schema changes; SEEDS= says how much is tried
 #   make turn-search           the same in every order of events
 #   make turn-plants           do the random histories notice if one of its rules is broken?
+#   make locks                 advisory locks in a group; SEEDS= says how much is tried
+#   make locks-plants          does that notice if one of their rules is broken?
 #   make parallel              parallel apply with four workers; SEEDS= and PLANT= as above
 #   make parallel-plants       does that find each of its planted bugs?
 #   make feed                  the rounds of a feed, and the handover of its node, with their planted bugs
@@ -130,6 +132,12 @@ $(BUILD)/turn: turn/seeds.c random.c $(TURN) | $(FOLDERS)
 $(BUILD)/turn_search: turn/search.c $(MODEL) $(TURN) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -flto -Imodel -DP2P_MAX_MEMBERS=2 -DRECORDS=12 -DMESSAGES=1 $(filter %.c,$^) -o $@
 
+LOCKS := $(wildcard locks/*.[ch]) random.c random.h $(patsubst %,$(CORE)/p2p_%,lock_state.h \
+	$(foreach name,locks lock_grants lock_message buf types,$(name).c $(name).h))
+
+$(BUILD)/locks: $(LOCKS) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=3 -DP2P_LOCK_BUCKETS=2 -DP2P_LOCK_MAX_OWED=3 $(filter %.c,$^) -o $@
+
 $(BUILD)/parallel: $(wildcard parallel/*.[ch] $(CORE)/*.h) random.c \
 		$(patsubst %,$(CORE)/p2p_%.c,resolve stamp vector buf types) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=3 $(filter %.c,$^) -o $@
@@ -215,6 +223,12 @@ turn-search: $(BUILD)/turn_search
 turn-plants: | $(FOLDERS)
 	@turn/plants $(BUILD)/turn_planted turn/seeds.c random.c random.h $(TURN)
 
+locks: $(BUILD)/locks
+	@$(BUILD)/locks $(subst .., ,$(SEEDS))
+
+locks-plants: | $(FOLDERS)
+	@locks/plants $(BUILD)/locks_planted $(LOCKS)
+
 parallel: $(BUILD)/parallel
 	@$(BUILD)/parallel $(subst .., ,$(SEEDS)) $(PLANT)
 
@@ -240,4 +254,4 @@ clean:
 -include $(wildcard $(BUILD)/*/*.d)
 
 .SECONDARY:
-.PHONY: all feed parallel parallel-plants terms terms-plants turn turn-search turn-plants sim plants exhaustive exhaustive-plants gossip gossip-bytes gossip-plants clean
+.PHONY: all feed locks locks-plants parallel parallel-plants terms terms-plants turn turn-search turn-plants sim plants exhaustive exhaustive-plants gossip gossip-bytes gossip-plants clean
