@@ -41,3 +41,43 @@ COMMENT ON COLUMN replp2p.conflicts.message IS 'Error of a custom function, of a
 COMMENT ON FUNCTION replp2p.acknowledge_conflicts() IS
 'say that you have looked at the writes that rejoin() could not publish, or that were lost to a DROP or TRUNCATE; they then expire like other conflicts; returns their number';
 COMMENT ON COLUMN replp2p.schema_turn.voters IS 'A node needs the votes of more than half of these. They are the members that are no spokes.';
+
+CREATE FUNCTION replp2p.advisory_call(key bigint, replaced oid, is_for_row boolean)
+RETURNS void
+LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_advisory_call';
+COMMENT ON FUNCTION replp2p.advisory_call(bigint, oid, boolean) IS
+'take an advisory lock for the group; the server calls it in place of pg_advisory_lock() and its siblings';
+
+CREATE FUNCTION replp2p.advisory_call(key1 integer, key2 integer, replaced oid, is_for_row boolean)
+RETURNS void
+LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_advisory_call';
+COMMENT ON FUNCTION replp2p.advisory_call(integer, integer, oid, boolean) IS
+'take an advisory lock for the group; the server calls it in place of pg_advisory_lock() and its siblings';
+
+CREATE FUNCTION replp2p.try_advisory_call(key bigint, replaced oid, is_for_row boolean)
+RETURNS boolean
+LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_advisory_call';
+COMMENT ON FUNCTION replp2p.try_advisory_call(bigint, oid, boolean) IS
+'try or release an advisory lock for the group; the server calls it in place of pg_try_advisory_lock() and its siblings';
+
+CREATE FUNCTION replp2p.try_advisory_call(key1 integer, key2 integer, replaced oid, is_for_row boolean)
+RETURNS boolean
+LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_advisory_call';
+COMMENT ON FUNCTION replp2p.try_advisory_call(integer, integer, oid, boolean) IS
+'try or release an advisory lock for the group; the server calls it in place of pg_try_advisory_lock() and its siblings';
+
+REVOKE ALL ON FUNCTION
+	replp2p.advisory_call(bigint, oid, boolean),
+	replp2p.advisory_call(integer, integer, oid, boolean),
+	replp2p.try_advisory_call(bigint, oid, boolean),
+	replp2p.try_advisory_call(integer, integer, oid, boolean)
+FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION
+	replp2p.advisory_call(bigint, oid, boolean),
+	replp2p.advisory_call(integer, integer, oid, boolean),
+	replp2p.try_advisory_call(bigint, oid, boolean),
+	replp2p.try_advisory_call(integer, integer, oid, boolean)
+TO PUBLIC;
+
+-- Open sessions have plans that call the server's functions. A change of a schema discards all plans.
+UPDATE pg_catalog.pg_namespace SET nspname = nspname WHERE nspname = 'replp2p';

@@ -1578,6 +1578,30 @@ LANGUAGE C VOLATILE PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_send_notificat
 COMMENT ON FUNCTION replp2p.send_notification(text, text) IS
 'do what pg_notify() does, on all nodes; the server calls it in place of pg_notify()';
 
+CREATE FUNCTION replp2p.advisory_call(key bigint, replaced oid, is_for_row boolean)
+RETURNS void
+LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_advisory_call';
+COMMENT ON FUNCTION replp2p.advisory_call(bigint, oid, boolean) IS
+'take an advisory lock for the group; the server calls it in place of pg_advisory_lock() and its siblings';
+
+CREATE FUNCTION replp2p.advisory_call(key1 integer, key2 integer, replaced oid, is_for_row boolean)
+RETURNS void
+LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_advisory_call';
+COMMENT ON FUNCTION replp2p.advisory_call(integer, integer, oid, boolean) IS
+'take an advisory lock for the group; the server calls it in place of pg_advisory_lock() and its siblings';
+
+CREATE FUNCTION replp2p.try_advisory_call(key bigint, replaced oid, is_for_row boolean)
+RETURNS boolean
+LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_advisory_call';
+COMMENT ON FUNCTION replp2p.try_advisory_call(bigint, oid, boolean) IS
+'try or release an advisory lock for the group; the server calls it in place of pg_try_advisory_lock() and its siblings';
+
+CREATE FUNCTION replp2p.try_advisory_call(key1 integer, key2 integer, replaced oid, is_for_row boolean)
+RETURNS boolean
+LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_advisory_call';
+COMMENT ON FUNCTION replp2p.try_advisory_call(integer, integer, oid, boolean) IS
+'try or release an advisory lock for the group; the server calls it in place of pg_try_advisory_lock() and its siblings';
+
 -- A volatile condition would make COPY insert its rows one by one.
 CREATE FUNCTION replp2p.check_copied_row()
 RETURNS boolean
@@ -3640,6 +3664,10 @@ GRANT EXECUTE ON FUNCTION
 	replp2p.get_placements(),
 	replp2p.set_sequence(regclass, bigint, boolean),
 	replp2p.send_notification(text, text),
+	replp2p.advisory_call(bigint, oid, boolean),
+	replp2p.advisory_call(integer, integer, oid, boolean),
+	replp2p.try_advisory_call(bigint, oid, boolean),
+	replp2p.try_advisory_call(integer, integer, oid, boolean),
 	replp2p.check_copied_row(),
 	replp2p.next_id(),
 	replp2p.current_token(),

@@ -12,6 +12,7 @@
 #include "p2p_copy.h"
 #include "p2p_delta.h"
 #include "p2p_fetch.h"
+#include "p2p_lock_message.h"
 #include "p2p_message.h"
 
 #include "decoders.h"
@@ -108,6 +109,26 @@ delta_read(const uint8_t *bytes, size_t length)
 	}
 }
 
+static void
+lock_envelopes(const uint8_t *bytes, size_t length)
+{
+	P2pReader r = fuzz_reader(bytes, length);
+
+	while (p2p_reader_left(&r) > 0)
+	{
+		const uint8_t *begin = bytes + r.pos;
+		P2pWriter w = fuzz_writer();
+		P2pLockEnvelope envelope;
+
+		p2p_get_lock_envelope(&r, &envelope);
+		if (r.bad)
+			return;
+		p2p_put_lock_envelope(&w, &envelope);
+		FUZZ_REQUIRE(w.length <= P2P_LOCK_MESSAGE_MAX_SIZE && begin + w.length == bytes + r.pos);
+		FUZZ_REQUIRE(memcmp(w.data, begin, w.length) == 0);
+	}
+}
+
 void
 fuzz_message(const uint8_t *bytes, size_t length)
 {
@@ -170,6 +191,9 @@ fuzz_message(const uint8_t *bytes, size_t length)
 			ROUND_TRIP(P2pAcks, p2p_get_acks, p2p_put_acks, P2P_ACKS_SIZE);
 			break;
 		case P2P_MSG_TUNNEL: /* one integer */
+			break;
+		case P2P_MSG_LOCKS:
+			lock_envelopes(bytes, length);
 			break;
 		case P2P_MSG_FETCH:
 			ROUND_TRIP(P2pFetch, p2p_get_fetch, put_fetch, SIZE_MAX);

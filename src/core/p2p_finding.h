@@ -156,7 +156,8 @@ typedef enum P2pFindingCode
 	P2P_FOUND_FEED_ROWS_WAIT = 187, /* b: table; 2: keys of that partner */
 	P2P_FOUND_NO_FEED_NODE = 190,   /* a: its name */
 
-	P2P_FOUND_LOST_ROWS = 237, /* a: table; 1: entries of the conflict history */
+	P2P_FOUND_LOST_ROWS = 237,       /* a: table; 1: entries of the conflict history */
+	P2P_FOUND_LOCK_HELD_TWICE = 200, /* a: member; b: key; 1: PID here; 2: PID there */
 } P2pFindingCode;
 
 #define P2P_FINDING_NAMES 2

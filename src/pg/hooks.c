@@ -54,6 +54,7 @@
 #include "leader/probe.h"
 #include "leader/statement.h"
 #include "leader/writable.h"
+#include "locks/calls.h"
 #include "node/lifecycle/drops.h"
 #include "node/subjects/fast_path.h"
 #include "node/workers/worker.h"
@@ -435,6 +436,7 @@ static const object_access_hook_type access_watchers[] = {
 	rp_database_settings_access,
 	rp_ids_access,
 	rp_feed_access,
+	rp_advisory_access,
 };
 
 /* Return whether no watcher acts on an access. */

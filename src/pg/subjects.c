@@ -32,6 +32,7 @@
 #include "node/subjects/flow_state.h"
 #include "node/subjects/health_state.h"
 #include "node/subjects/join_progress.h"
+#include "node/subjects/lock_state.h"
 #include "node/progress/leadership.h"
 #include "node/progress/pollers.h"
 #include "node/progress/progress.h"
@@ -62,6 +63,7 @@ typedef struct NodeSubjects
 	RpCopyings copying;
 	RpSchemaState schema;
 	RpClosureState closure;
+	RpLocks locks;
 	RpJoinProgress join;
 	RpHealth health;
 	RpEvents events;
@@ -109,6 +111,7 @@ static const NamedLock node_locks[] = {
 	{offsetof(NodeSubjects, copying.lock), "replp2p_transfers"},
 	{offsetof(NodeSubjects, schema.lock), "replp2p_schema"},
 	{offsetof(NodeSubjects, closure.lock), "replp2p_closures"},
+	{offsetof(NodeSubjects, locks.lock), "replp2p_locks"},
 	{offsetof(NodeSubjects, join.lock), "replp2p_join"},
 	{offsetof(NodeSubjects, health.lock), "replp2p_health"},
 	{offsetof(NodeSubjects, events.lock), "replp2p_events"},
@@ -125,7 +128,8 @@ static const NamedLock node_locks[] = {
 static Size
 subjects_size(void)
 {
-	Size of_process = sizeof(RpSession) + sizeof(RpShutdownEntry) + sizeof(RpFences);
+	Size of_process =
+		sizeof(RpSession) + sizeof(RpLockSession) + sizeof(RpShutdownEntry) + sizeof(RpFences);
 
 	return add_size(offsetof(Subjects, nodes) + MaxBackends * of_process,
 					mul_size(rp_max_databases, sizeof(NodeSubjects)));
@@ -162,6 +166,7 @@ node_init(RpNode *node, NodeSubjects *subjects)
 	node->copying = &subjects->copying;
 	node->schema = &subjects->schema;
 	node->closure = &subjects->closure;
+	node->locks = &subjects->locks;
 	node->join = &subjects->join;
 	node->health = &subjects->health;
 	node->events = &subjects->events;
@@ -218,6 +223,7 @@ node_reset(RpNode *node)
 	RESET(node->leadership, lock, outcome);
 	RESET(node->copying, lock, entries);
 	RESET(node->schema, lock, turn);
+	RESET(node->locks, lock, origins);
 	RESET(node->join, lock, phase);
 	RESET(node->health, lock, checked_us);
 	RESET(node->events, lock, is_loaded);
@@ -260,7 +266,8 @@ rp_shmem_startup(void)
 		shared->sync = &subjects->sync;
 		shared->rejoin = &subjects->rejoin;
 		shared->sessions = (RpSession *) &subjects->nodes[shared->max_nodes];
-		shared->shutdown_entries = (RpShutdownEntry *) &shared->sessions[MaxBackends];
+		shared->lock_sessions = (RpLockSession *) &shared->sessions[MaxBackends];
+		shared->shutdown_entries = (RpShutdownEntry *) &shared->lock_sessions[MaxBackends];
 		shared->fences = (RpFences *) &shared->shutdown_entries[MaxBackends];
 		ConditionVariableInit(&shared->rejoin->job.ended_cv);
 		for (int i = 0; i < shared->max_nodes; i++)

@@ -87,7 +87,7 @@ cases([qw(a b)],
 
 		# Another role adds a function that fits better, while apply is in the caller.
 		my $blocker = $g->node('b')->background_psql('postgres');
-		$blocker->query_safe('SELECT pg_advisory_lock(1)');
+		$blocker->query_safe('SET replp2p.advisory_locks = local; SELECT pg_advisory_lock(1)');
 		$g->sql('a', 'INSERT INTO price VALUES (1)');
 		$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'advisory'}) or die;
 		$g->ddl_alone($_, q{SET ROLE rival; CREATE FUNCTION tax(int) RETURNS int LANGUAGE plpgsql

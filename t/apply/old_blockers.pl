@@ -61,7 +61,7 @@ cases([qw(a b)],
 			CREATE FUNCTION hangs(id int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$BEGIN
 				WHILE NOT pg_try_advisory_xact_lock_shared(1) LOOP PERFORM pg_sleep(0.1); END LOOP; RETURN id; END$$});
 		my $brake = $g->node('b')->background_psql('postgres');
-		$brake->query_safe('SELECT pg_advisory_lock(1)');
+		$brake->query_safe('SET replp2p.advisory_locks = local; SELECT pg_advisory_lock(1)');
 		$g->ddl('CREATE INDEX CONCURRENTLY ON other (hangs(id))');
 		$g->eventually('b', "SELECT EXISTS ($builder)");
 		my $pid = $g->sql('b', $builder =~ s/ AND .*//r);

@@ -112,7 +112,7 @@ my $ordered = join '', map { "BEGIN; UPDATE t SET v = v || '.' WHERE id = 20 + $
 $g->sql('a', "INSERT INTO held VALUES (1); @{[ filler(57) ]} UPDATE t SET v = '' WHERE id BETWEEN 20 AND 22; DELETE FROM t WHERE id = 23;"
 	  . "BEGIN; INSERT INTO t VALUES (23, 'again'); INSERT INTO receipts VALUES (1); COMMIT; $ordered");
 stored($g, 'b', 'a');
-$holder->query_safe('SELECT pg_advisory_lock(1)');
+$holder->query_safe('SET replp2p.advisory_locks = local; SELECT pg_advisory_lock(1)');
 $g->sql('b', "SELECT replp2p.resume_apply('a')");
 ok($g->eventually('b', "SELECT pg_relation_size('receipts') > 0 AND NOT EXISTS (TABLE held)"), 'a shared row holds up no other rows');
 $holder->quit;

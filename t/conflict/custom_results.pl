@@ -73,7 +73,7 @@ cases([qw(a b)],
 			$g->sql($_, $do{$_}) foreach split //, $order;
 			$g->captured('a');
 			my $lock = $g->node('a')->background_psql('postgres');
-			$lock->query_safe('SELECT pg_advisory_lock(1)');
+			$lock->query_safe('SET replp2p.advisory_locks = local; SELECT pg_advisory_lock(1)');
 			$g->sql('a', 'SELECT replp2p.resume_apply()');
 			ok($g->eventually('a',
 				"SELECT count(*) = 1 FROM pg_stat_activity WHERE application_name = 'replp2p apply' AND wait_event = 'PgSleep'"),

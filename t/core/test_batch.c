@@ -100,7 +100,7 @@ test_batch_offsets_are_as_documented(void **unused)
 	(void) unused;
 	describe(&s);
 	assert_int_equal(seal(&s), P2P_OK);
-	assert_memory_equal(s.bytes, "P2PB\2\0\0\0", 8);
+	assert_memory_equal(s.bytes, "P2PB\3\0\0\0", 8);
 	assert_memory_equal(s.bytes + 8, &s.group, P2P_ID_SIZE);
 	assert_memory_equal(s.bytes + 24, &s.batch.origin.id, P2P_ID_SIZE);
 	assert_memory_equal(s.bytes + 72, s.batch.previous_hash, P2P_HASH_SIZE);

@@ -226,8 +226,8 @@ sql('berlin', 'UPDATE document SET version = 1');
 is_deeply([ concurrently(statement('UPDATE document')) ], [ 2, 2 ], 'a version check passes on both nodes');
 is(sql('berlin', statement('SELECT row, origin')) =~ tr/\n//, 1, 'both versions are siblings');
 
-sql('berlin', "INSERT INTO job (site, task) VALUES ('berlin', 'twice')");
-is(scalar(grep { /twice/ } concurrently(statement('DELETE FROM job'))), 2, 'two nodes can take one job');
+sql('berlin', "INSERT INTO job (task) VALUES ('once')");
+is(scalar(grep { /once/ } concurrently(statement('DELETE FROM job')), sql('berlin', 'TABLE job')), 1, 'no two nodes take one job');
 
 #
 # The reference.
@@ -269,7 +269,7 @@ SELECT proname || '(' || coalesce((
 FROM pg_proc WHERE pronamespace = 'replp2p'::regnamespace AND NOT proname ^@ '_'
 SQL
 # not for users
-my $internal = qr/^(?:get_stat_|get_events|get_sequences|get_schema_turn|get_placements|get_partners|get_feeds|get_waiting_rows|guard_received_rows|get_dumped_settings|set_sequence|send_notification|check_copied_row|get_table_handlers|(?:node|group|publisher)_fingerprint|get_protocol_versions|bind_restored_setting|check_prerequisites|refuse_rewrite)/;
+my $internal = qr/^(?:get_stat_|get_events|get_sequences|get_schema_turn|get_placements|get_partners|get_feeds|get_waiting_rows|guard_received_rows|get_dumped_settings|set_sequence|send_notification|(?:try_)?advisory_call|check_copied_row|get_table_handlers|(?:node|group|publisher)_fingerprint|get_protocol_versions|bind_restored_setting|check_prerequisites|refuse_rewrite)/;
 same_lists(\@there, \@functions, 'functions');
 
 # results

@@ -370,6 +370,7 @@ WHERE pronamespace = 'replp2p'::regnamespace AND has_function_privilege('nobody'
 	AND proname NOT IN ('is_ready', 'is_leader', 'node_fingerprint', 'group_fingerprint', 'get_protocol_versions', 'current_token', 'wait_for_token', 'wait_for_replication',
 		'refuse_rewrite', 'next_id',
 		'get_sequences', 'set_sequence',	-- judge their caller: sql/11_sequences.sql
+		'advisory_call', 'try_advisory_call',	-- need the right to the server's function: t/locks/advisory.pl
 		'send_notification',	-- judges its caller: t/apply/notifications.pl
 		'check_copied_row',	-- only for COPY: t/values/unreadable.pl
 		'feed', 'guard_received_rows',	-- only for partners, and as a trigger: t/feeds/hostile.pl

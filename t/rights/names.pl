@@ -266,7 +266,7 @@ cases([],
 			my ($name, $call, $code) = @_;
 			my $blocker = $g->node($name)->background_psql('postgres');
 
-			$blocker->query_safe('SELECT pg_advisory_lock(7)');
+			$blocker->query_safe('SET replp2p.advisory_locks = local; SELECT pg_advisory_lock(7)');
 			$g->sql($name, $call);
 			$g->eventually($name, q{SELECT count(*) > 0 FROM pg_locks WHERE locktype = 'advisory' AND objid = 7 AND NOT granted})
 			  or die 'it does not wait';

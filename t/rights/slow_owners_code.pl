@@ -99,7 +99,7 @@ sub is_slow { return $g->findings('b', 'slow_changes') =~ /^a change to table m\
 
 my $log = -s $g->node('b')->logfile;
 my $lock = $g->node('b')->background_psql('postgres');
-$lock->query_safe('SELECT pg_advisory_lock(1)');
+$lock->query_safe('SET replp2p.advisory_locks = local; SELECT pg_advisory_lock(1)');
 slow_change('SET LOCAL lock_timeout = 0; PERFORM pg_advisory_xact_lock(1);');
 ok($g->wait_until(\&is_slow), 'a function waits for a lock for longer than the limit');
 $lock->quit;

@@ -97,7 +97,7 @@ cases([qw(a b)],
 		$g->eventually('a', q{SELECT bool_and(state = 'active') FROM replp2p.stat_members}) or die;
 		$g->sql('a', q{SELECT replp2p.set_placement('t', nodes => '{a}')});
 		$g->eventually('b', $is_shell) or die;
-		$blocker->query_safe('SELECT pg_advisory_lock(1)');
+		$blocker->query_safe('SET replp2p.advisory_locks = local; SELECT pg_advisory_lock(1)');
 		$g->sql('a', q{SELECT replp2p.set_placement('t', nodes => '{b}')});
 		$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'advisory'}) or die;
 		$g->sql('a', 'UPDATE t SET v = v + 1 WHERE v < 100') foreach 1, 2;
@@ -109,7 +109,7 @@ cases([qw(a b)],
 			INSERT INTO u SELECT i, i FROM generate_series(101, 999) i;
 			CREATE UNIQUE INDEX j ON u (k text_ops); ALTER TABLE u REPLICA IDENTITY USING INDEX j; CREATE INDEX ON u (waits(v))});
 		$blocker = $g->add_cluster('c')->background_psql('postgres');
-		$blocker->query_safe('SELECT pg_advisory_lock(1)');
+		$blocker->query_safe('SET replp2p.advisory_locks = local; SELECT pg_advisory_lock(1)');
 		$g->sql('c', sprintf(q{SELECT replp2p.join_group('c', '%s', '%s')}, $g->dsn_of('c'),
 			$g->sql('a', 'SELECT replp2p.create_invite()')));
 		$g->eventually('c', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'advisory'}) or die;

@@ -47,7 +47,7 @@ cases([qw(a b)],
 		$g->succeeded($client);
 		is($g->sql('a', 'TABLE m'), 2, 'a materialized view looks its names up when it has the lock');
 
-		$one->query_safe('SELECT pg_advisory_lock(1)');
+		$one->query_safe('SET replp2p.advisory_locks = local; SELECT pg_advisory_lock(1)');
 		$client = waiting('CREATE INDEX ON t (held(id))');
 		unlike(beside('CREATE INDEX ON twin (id)'), qr/ERROR/, 'one index is created beside another one');
 		like(beside('ALTER FUNCTION held RENAME TO gone'), qr/lock timeout/, 'but no other command runs');

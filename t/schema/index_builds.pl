@@ -26,7 +26,7 @@ sub brake
 	my ($g, $name) = @_;
 	my $session = $g->node($name)->background_psql('postgres');
 
-	$session->query_safe('SELECT pg_advisory_lock(1)');
+	$session->query_safe('SET replp2p.advisory_locks = local; SELECT pg_advisory_lock(1)');
 	return $session;
 }
 

@@ -174,6 +174,14 @@ foreach my $release (@releases)
 	is($node->safe_psql($db, 'SELECT captured_changes > 0 FROM replp2p.stat_capture'), 't', 'the node goes on');
 }
 
+$node->safe_psql('postgres', 'CREATE DATABASE pooled');
+Replp2p::create_extension($node, 'pooled', "VERSION '0.2.0'");
+my $pooled = $node->background_psql('pooled');
+$pooled->query_safe('PREPARE p AS SELECT pg_advisory_xact_lock(1); EXECUTE p');
+$node->safe_psql('pooled', 'ALTER EXTENSION replp2p UPDATE');
+like($pooled->query_safe('EXPLAIN VERBOSE EXECUTE p'), qr/advisory_call/, 'an open session takes its advisory locks for the group after the update');
+$pooled->quit;
+
 # health() has got a column since 0.1.0.
 $node->safe_psql('postgres', 'CREATE DATABASE used; CREATE ROLE watcher');
 Replp2p::create_extension($node, 'used', "VERSION '0.1.0'");

@@ -13,6 +13,7 @@ use Replp2p;
 use Replp2p::Cases;
 use Replp2p::Leader;
 use Replp2p::Ledger;
+use Replp2p::Session;
 
 plan skip_all => 'there is no release to begin with: see "make check-update"' unless $ENV{RP_RELEASE_BIN};
 
@@ -153,6 +154,18 @@ sub features_wait_for_late
 	is($g->log_version($name, $name), 1, 'the group still writes the old format');
 }
 
+# Return whether a session of one node gets an advisory lock that a session of another one has.
+sub lock_is_granted_twice
+{
+	my ($g, @names) = @_;
+	my @sessions = map { Replp2p::Session->new($g, $_) } @names;
+
+	$sessions[0]->run('SELECT pg_advisory_lock(1)');
+	my $result = $sessions[1]->run(q{SET lock_timeout = '15s'; SELECT pg_advisory_lock(1)});
+	$_->quit foreach @sessions;
+	return $result eq '';
+}
+
 # Let the clients write in the new format, stop them, and compare.
 sub is_sound
 {
@@ -203,6 +216,7 @@ cases([],
 			ok($ledger->advances, "all clients write after the update of $step->[0]");
 		}
 		features_wait_for_late($g, 'a');
+		ok(lock_is_granted_twice($g, qw(a b)), 'advisory locks stay on their node while a member is not updated');
 
 		switch_on($g, 'late', $release);
 		$g->set('late', 'replp2p.unreachable_peers', undef);
@@ -210,6 +224,7 @@ cases([],
 		update($g, 'late', 'fast');
 		is($g->sql($_, 'SELECT count(*) FROM replp2p.displaced'), 1, "$_ has the displaced row") foreach $g->names;
 		is_sound($g, 'a', $ledger, $history);
+		ok(!lock_is_granted_twice($g, qw(late b)), 'and then they hold for the group');
 	},
 
 	'With a leader, which moves between the versions' => sub {

@@ -17,8 +17,9 @@
  * Which peer may send what. The backend checks this for every message, because membership changes:
  *
  *	  member		GOSSIP, PULL, PUSH, JOIN_CHECK, JOIN (again), COPY (only while it joins:
- *					transfer/serve.c), COMPARE, FETCH, VOTE, TUNNEL
- *	  left			GOSSIP, to learn when all members have its changes; JOIN_CHECK, JOIN
+ *					transfer/serve.c), COMPARE, FETCH, VOTE, TUNNEL, LOCKS
+ *	  left			GOSSIP, to learn when all members have its changes; LOCKS, which is ignored;
+ *					JOIN_CHECK, JOIN
  *	  stranger		JOIN_CHECK, JOIN
  *	  evicted		nothing: it is told that it is evicted
  *	  anybody		REJOIN, which checks the key itself (join/admission/successor.c)
@@ -72,6 +73,7 @@
 #include "leader/statement.h"
 #include "link/libpq_server.h"
 #include "link/session.h"
+#include "locks/messages.h"
 #include "membership/membership.h"
 #include "node/identity.h"
 #include "node/lifecycle/shutdown.h"
@@ -437,6 +439,8 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 		case P2P_MSG_FETCH:
 			Assert(peer.kind == PEER_MEMBER);
 			return answer_fetch(node, &r, reply);
+		case P2P_MSG_LOCKS:
+			return rp_lock_messages_receive(node, peer.slot, &r, reply);
 		case P2P_MSG_VOTE:
 			return rp_serve_vote(node, &peer.origin, (P2pBlock) {plain, length}, reply);
 		case P2P_MSG_REJOIN:
@@ -455,8 +459,8 @@ static bool
 may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 {
 	bool joins = kind == P2P_MSG_JOIN_CHECK || kind == P2P_MSG_JOIN || kind == P2P_MSG_REJOIN;
-	bool allowed =
-		peer->kind == PEER_MEMBER || joins || (peer->kind == PEER_LEFT && kind == P2P_MSG_GOSSIP);
+	bool allowed = peer->kind == PEER_MEMBER || joins ||
+				   (peer->kind == PEER_LEFT && (kind == P2P_MSG_GOSSIP || kind == P2P_MSG_LOCKS));
 	RpNodeStatus status = rp_node_status(node);
 
 	/* This comes first, because a joining node does not know the members yet. */

@@ -40,6 +40,7 @@
 #include "gossip/pull_refill.h"
 #include "gossip/restored_watch.h"
 #include "link/password_file.h"
+#include "locks/upkeep.h"
 #include "membership/clones.h"
 #include "membership/detector.h"
 #include "membership/evict.h"
@@ -311,6 +312,7 @@ gossip_exchange_messages(Gossip *gossip)
 	const char *evicted_by;
 	int64 closures_due_us;
 	int64 deadlocks_due_us;
+	int64 locks_due_us;
 
 	if (gossip->life == NULL)
 		gossip_prepare(gossip);
@@ -337,6 +339,7 @@ gossip_exchange_messages(Gossip *gossip)
 		changed |= gossip_publish_state(gossip, !rp_detector_is_suspected(gossip->node));
 	if (changed && !gossip->has_left)
 		rp_stability_step(gossip->stability);
+	locks_due_us = rp_locks_upkeep(gossip->node, is_tick);
 	rp_peers_send_due(gossip->peers, changed);
 	rp_pull_store(gossip->pull);
 	rp_pull_prepare(gossip->pull);
@@ -344,6 +347,7 @@ gossip_exchange_messages(Gossip *gossip)
 
 	due_us = Min(gossip->tick_due_us, rp_turn_voting_due_us());
 	due_us = Min(due_us, Min(closures_due_us, deadlocks_due_us));
+	due_us = Min(due_us, locks_due_us);
 	if (rp_pull_due_us(gossip->pull) != 0)
 		due_us = Min(due_us, rp_pull_due_us(gossip->pull));
 	left_us = due_us - rp_monotonic_us();

@@ -28,11 +28,11 @@ rp_link_status_versions(RpNode *node, int slot, const RpLink *control)
 }
 
 void
-rp_link_status_answered(RpNode *node, int slot, const RpLink *control, TimestampTz sent_clock,
+rp_link_status_answered(RpNode *node, int slot, int64 took_us, TimestampTz sent_clock,
 						int64 peer_clock)
 {
 	RpContact *contact = &node->contacts->members[slot];
-	int64 rtt = Max(control->replied_us - control->sent_us, 0);
+	int64 rtt = Max(took_us, 0);
 	int64 offset = p2p_clock_offset(sent_clock, peer_clock, sent_clock + rtt);
 	int64 now_us = rp_monotonic_us();
 

@@ -16,7 +16,7 @@ void rp_link_status_versions(RpNode *node, int slot, const RpLink *control);
  * Note the time of contact, the round trip time and the clock offset. sent_clock is our time of the
  * question, and peer_clock is the member's time of the answer.
  */
-void rp_link_status_answered(RpNode *node, int slot, const RpLink *control, TimestampTz sent_clock,
+void rp_link_status_answered(RpNode *node, int slot, int64 took_us, TimestampTz sent_clock,
 							 int64 peer_clock);
 /* Note that the link has failed, or was closed. */
 void rp_link_status_down(RpNode *node, int slot, bool has_failed);

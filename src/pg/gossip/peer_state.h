@@ -1,7 +1,7 @@
 /*
  * peer_state.h
- *	  What the gossip worker remembers of each peer. Shared by peers.c, replies.c, spread.c and
- *	  push.c.
+ *	  What the gossip worker remembers of each peer. Shared by peers.c, replies.c, spread.c,
+ *	  push.c and lock_routes.c.
  */
 #ifndef RP_GOSSIP_PEER_STATE_H
 #define RP_GOSSIP_PEER_STATE_H
@@ -38,6 +38,9 @@ typedef struct RpPeer
 	RpTunnel *tunnel;    /* to a hub; else NULL */
 	pid_t tunnel_pid;    /* of a spoke: RpContact.tunnel_pid, as last seen */
 	bool heard;          /* the control link has had a valid answer */
+	bool is_asking;      /* a GOSSIP or PUSH is open. LOCKS does not wait for its reply */
+	int64 asked_us;      /* when that was sent */
+	int64 hurried_us;    /* when a lock message last ended the backoff of the links */
 	int64 gossip_due_us; /* monotonic; PG_INT64_MAX = no full exchange is due */
 	int64 awaited_us;    /* when it was last asked to hurry with acknowledgements */
 	int64 poll_due_us;
@@ -76,5 +79,21 @@ struct RpPeers
 	RpLinkSet *set;
 	RpPeer peers[RP_MAX_MEMBERS];
 };
+
+/* Return whether the control link takes a GOSSIP or PUSH now. */
+static inline bool
+rp_control_is_free(const RpPeer *peer)
+{
+	return rp_link_is_open(peer->control) && !peer->is_asking;
+}
+
+static inline void
+rp_control_ask(RpPeer *peer, const void *request, size_t length)
+{
+	Assert(rp_control_is_free(peer));
+	rp_link_queue(peer->control, request, length, rp_connect_timeout_s * INT64CONST(1000));
+	peer->is_asking = true;
+	peer->asked_us = peer->control->sent_us;
+}
 
 #endif /* RP_GOSSIP_PEER_STATE_H */

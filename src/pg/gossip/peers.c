@@ -14,7 +14,7 @@
  * There are links to every admitted member whose linkage allows them (link/linkage.h), unless
  * replp2p.unreachable_peers blocks it. They are closed when that changes. A spoke also keeps a
  * tunnel to each hub, for the links of that hub. replies.c handles what the peers answer. The
- * control link also carries PUSH (push.c).
+ * control link also carries PUSH (push.c) and LOCKS (lock_routes.c).
  */
 #include "postgres.h"
 
@@ -27,6 +27,7 @@
 #include "gossip/flow.h"
 #include "gossip/link_errors.h"
 #include "gossip/link_status.h"
+#include "gossip/lock_routes.h"
 #include "gossip/peer_state.h"
 #include "gossip/peers.h"
 #include "gossip/push.h"
@@ -305,7 +306,7 @@ next_timeout(RpPeers *peers, long timeout_ms)
 			until = Min(until, now + control_ms * 1000);
 		if (poll_ms >= 0)
 			until = Min(until, now + poll_ms * 1000);
-		if (peer->control->state == RP_LINK_READY)
+		if (rp_control_is_free(peer))
 		{
 			until = Min(until, peer->gossip_due_us);
 			if (peer->partner->due_us != 0)
@@ -317,38 +318,52 @@ next_timeout(RpPeers *peers, long timeout_ms)
 	return until <= now ? 0 : rp_timeout_ms(until - now);
 }
 
+/* Handle a reply on the control link. Returns false if the link has failed. */
+static bool
+control_reply_handle(RpPeers *peers, int slot)
+{
+	RpPeer *peer = &peers->peers[slot];
+	uint8 kind = peer->control->reply.data[0];
+
+	if (kind == P2P_MSG_LOCKS)
+		return rp_lock_reply_handle(peers, slot);
+	peer->is_asking = false;
+	return kind == P2P_MSG_PULL ? rp_push_reply_handle(peers, slot)
+								: rp_control_reply_handle(peers, slot);
+}
+
 /* Continue with a control link. */
 static void
 control_link_continue(RpPeers *peers, int slot, bool ready)
 {
 	RpPeer *peer = &peers->peers[slot];
 	bool was_open = rp_link_is_open(peer->control);
+	RpLinkEvent event;
 
 	if (rp_election_runs(peers->node) && !peers->node->members[RP_SELF].is_spoke &&
 		!peers->node->members[slot].is_spoke)
 		rp_link_backoff_shorten(peer->control);
-	switch (rp_link_step(peer->control, ready))
+	for (; (event = rp_link_step(peer->control, ready)) == RP_LINK_REPLIED; ready = false)
 	{
-		case RP_LINK_NOTHING:
-			break;
-		case RP_LINK_OPENED:
-			rp_link_status_versions(peers->node, slot, peer->control);
-			peer->gossip_due_us = 0;
-			rp_peer_events_reset(peers->node, &peer->events);
-			break;
-		case RP_LINK_REPLIED:
-			if (peer->control->reply.data[0] == P2P_MSG_PULL
-					? !rp_push_reply_handle(peers, slot)
-					: !rp_control_reply_handle(peers, slot))
-				control_failed(peers, slot, peer->control->error);
-			break;
-		case RP_LINK_FAILED:
-			if (was_open)
-				rp_link_status_broken(peers->node, slot, RP_CONTROL_LINK);
-			rp_link_status_versions(peers->node, slot, peer->control);
+		if (!control_reply_handle(peers, slot))
+		{
 			control_failed(peers, slot, peer->control->error);
-			break;
+			return;
+		}
 	}
+	if (event == RP_LINK_NOTHING)
+		return;
+	if (event == RP_LINK_FAILED && was_open)
+		rp_link_status_broken(peers->node, slot, RP_CONTROL_LINK);
+	rp_link_status_versions(peers->node, slot, peer->control);
+	if (event == RP_LINK_FAILED)
+	{
+		control_failed(peers, slot, peer->control->error);
+		return;
+	}
+	peer->is_asking = false;
+	peer->gossip_due_us = 0;
+	rp_peer_events_reset(peers->node, &peer->events);
 }
 
 /* Return whether a link can read something without waiting. */
@@ -424,6 +439,7 @@ rp_peers_send_due(RpPeers *peers, bool states_changed)
 	RpSlotSet asked = {0};
 	int64 flow_due_us = rp_flow_step(peers->node, &asked);
 
+	rp_lock_routes_send(peers); /* first, because sessions wait for them */
 	exchanges_schedule(peers);
 	peers->due_us = Min(peers->due_us, flow_due_us);
 	rp_spread_ask(peers, now);
@@ -446,7 +462,7 @@ rp_peers_send_due(RpPeers *peers, bool states_changed)
 		if ((awaited || rp_slots_has(&hurried, slot)) &&
 			now - peer->awaited_us >= RP_ACKS_REPEAT_US)
 			peer->gossip_due_us = now;
-		if (peer->control->state == RP_LINK_READY &&
+		if (rp_control_is_free(peer) &&
 			(now >= peer->gossip_due_us ||
 			 (peer->partner->due_us != 0 && now >= peer->partner->due_us)))
 			send_gossip(peers, slot, rp_slots_has(&hurried, slot));
@@ -548,7 +564,7 @@ send_gossip(RpPeers *peers, int slot, bool passes_wish)
 	initStringInfo(&request);
 	rp_states_write(&request, P2P_MSG_GOSSIP, gossip);
 	peer->gossip_due_us = PG_INT64_MAX;
-	rp_link_send(peer->control, request.data, request.len, (int64) rp_connect_timeout_s * 1000);
+	rp_control_ask(peer, request.data, request.len);
 }
 
 /* Send PULL if the plan wants something from the peer. */

@@ -97,7 +97,7 @@ push_send(RpPeers *peers, int slot)
 					P2P_PUSH_HEADER_SIZE + served.len);
 	p2p_put_push(&w, &push);
 	Assert(!w.overflow);
-	rp_link_send(peer->control, w.data, w.length, (int64) rp_connect_timeout_s * 1000);
+	rp_control_ask(peer, w.data, w.length);
 }
 
 void
@@ -116,7 +116,7 @@ rp_push_send_due(RpPeers *peers)
 	{
 		const RpPeer *peer = &peers->peers[slot];
 
-		if (peer->pushing != RP_PUSH_NONE && peer->control->state == RP_LINK_READY &&
+		if (peer->pushing != RP_PUSH_NONE && rp_control_is_free(peer) &&
 			(peer->pushing == RP_PUSH_ASKED ||
 			 rp_log_extent(node, RP_SELF).readable_seq > peer->push_want.after_seq))
 			push_send(peers, slot);
@@ -128,8 +128,8 @@ static uint32
 push_bytes_next(RpPeers *peers, int slot)
 {
 	const RpPeer *peer = &peers->peers[slot];
-	int64 took_us = peer->control->replied_us - peer->control->sent_us -
-					peers->node->contacts->members[slot].rtt_us;
+	int64 took_us =
+		peer->control->replied_us - peer->asked_us - peers->node->contacts->members[slot].rtt_us;
 
 	if (peer->pushing != RP_PUSH_PLACED)
 		return LEAST_BYTES;

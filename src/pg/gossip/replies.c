@@ -149,7 +149,8 @@ gossip_reply_merge(RpPeers *peers, int slot, const P2pGossip *gossip)
 		peer->pushing = RP_PUSH_NONE;
 	else if (peer->pushing == RP_PUSH_NONE)
 		peer->pushing = RP_PUSH_ASKED;
-	rp_link_status_answered(peers->node, slot, peer->control, peer->sent_clock, gossip->clock);
+	rp_link_status_answered(peers->node, slot, peer->control->replied_us - peer->asked_us,
+							peer->sent_clock, gossip->clock);
 }
 
 int64

@@ -54,6 +54,7 @@ const RpCheck rp_checks[] = {
 	{"subscriptions", rp_check_subscriptions,
 	 "no subscription is known to bring rows that the group has already"},
 	{"triggers", rp_check_triggers, "no trigger has failed for a row of another node"},
+	{"locks", rp_check_locks, "no advisory lock is known to have holders on two nodes"},
 	{"schema", rp_check_schema, "all schema changes are applied"},
 	{"sequences", rp_check_sequences, "the nodes generate different values, and enough are left"},
 	{"displaced_rows", rp_check_displaced, "no row is kept out of its table"},

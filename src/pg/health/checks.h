@@ -176,6 +176,9 @@ void rp_check_lag(RpHealthRun *run);
 /* Report the tables that are not replicated completely. */
 void rp_check_tables(RpHealthRun *run);
 
+/* Report the advisory locks that have holders on two nodes. */
+void rp_check_locks(RpHealthRun *run);
+
 /* Report the triggers that have failed for rows of other nodes since stat_reset(). */
 void rp_check_triggers(RpHealthRun *run);
 

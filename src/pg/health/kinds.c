@@ -616,6 +616,11 @@ static const RpKind kinds[] = {
 		 "Start it, or let it join again. Or choose another one with replp2p.set_feed_node(), "
 		 "which begins when the former one has handed over, or is no member.",
 		 true},
+	[P2P_FOUND_LOCK_HELD_TWICE] =
+		{"locks", WARN,
+		 "the session with PID {1} has the advisory lock {b}, and so has PID {2} of node {a}",
+		 "The nodes have granted it while they had no contact. If the two must not both run, end "
+		 "one of them with pg_terminate_backend(). PID 0 is a prepared transaction."},
 
 	[P2P_FOUND_NOT_CHECKED] = {"report", UNKNOWN, "check {plain a} failed{more}",
 							   "Call replp2p.health() again. If this stays, see the server log."},

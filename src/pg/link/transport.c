@@ -101,7 +101,9 @@ rp_transport_send(RpTransport *transport, const void *bytes, size_t length, bool
 			 !PQsendQueryPrepared(conn, EXCHANGE_NAME, 1, values, lengths, formats, 1) ||
 			 (streams && !PQsetSingleRowMode(conn)))
 		return false;
-	return rp_transport_flush(transport);
+	/* in a pipeline, the statement leaves in one packet with its Sync */
+	return (conn != NULL && PQpipelineStatus(conn) != PQ_PIPELINE_OFF) ||
+		   rp_transport_flush(transport);
 }
 
 bool

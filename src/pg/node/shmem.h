@@ -10,9 +10,9 @@
  *
  *	  RpShared.lock  ->  RpNode.lock  ->  the lock of one subject  ->  RpProgress.lock
  *
- * node/progress/pollers.h, progress.h and leadership.h each add one rule to this order. All these
- * locks are LWLocks. The extension has no spinlock, because the server panics if a process holds
- * one for long.
+ * node/progress/pollers.h, progress.h, leadership.h and node/subjects/lock_state.h each add one
+ *rule to this order. All these locks are LWLocks. The extension has no spinlock, because the server
+ *panics if a process holds one for long.
  *
  * A member's slot is its index in RpNode.members, and in the arrays of the subjects. It identifies
  * one (node id, epoch), on this node only, until the group releases that member
@@ -204,6 +204,7 @@ typedef struct RpNode
 	struct RpCopyings *copying;               /* copying.h */
 	struct RpSchemaState *schema;             /* schema_state.h */
 	struct RpClosureState *closure;           /* closure_state.h */
+	struct RpLocks *locks;                    /* lock_state.h */
 	struct RpJoinProgress *join;              /* join_progress.h */
 	struct RpHealth *health;                  /* health_state.h */
 	struct RpEvents *events;                  /* events.h */
@@ -314,6 +315,7 @@ typedef struct RpShared
 	struct RpSync *sync;                      /* sync_state.h */
 	struct RpRejoin *rejoin;                  /* rejoin/rejoin.h */
 	struct RpSession *sessions;               /* leader/sessions.h */
+	struct RpLockSession *lock_sessions;      /* lock_state.h */
 	struct RpShutdownEntry *shutdown_entries; /* shutdown.h */
 	/* Strings, up to an empty one: client_defaults.c. Lock: RpShared.lock. Writer: launcher. */
 	char client_defaults[RP_CLIENT_DEFAULTS_SIZE];

@@ -1,10 +1,11 @@
 /*
  * replaced_calls.c
- *	  Lets the planner call functions of the extension in place of setval() and pg_notify().
+ *	  Lets the planner call functions of the extension in place of setval(), pg_notify() and the
+ *functions for advisory locks.
  *
  * The server has no hook for the arguments of a built-in function. The replacements are in
- * sql/set_sequence.c and sql/notify.c. They decide everything when they run, so a cached plan stays
- * valid when a setting or the state of the node changes.
+ * sql/set_sequence.c, sql/notify.c and locks/calls.c. They decide everything when they run, so a
+ *cached plan stays valid when a setting or the state of the node changes.
  *
  * Called by hooks.c.
  */
@@ -18,10 +19,12 @@
 #include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/syscache.h"
 
+#include "query/advisory_functions.h"
 #include "query/catalog.h"
 #include "query/replaced_calls.h"
 
@@ -49,20 +52,62 @@ static const Replaced replaced[] = {
 	{BUILT_IN(F_PG_NOTIFY, "pg_notify"), "send_notification", 2, {TEXTOID, TEXTOID}},
 };
 
+static Oid
+replacement_find(const char *name, int nargs, const Oid *types)
+{
+	if (!OidIsValid(rp_schema_oid()))
+		return InvalidOid;
+	return GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid, CStringGetDatum(name),
+						   PointerGetDatum(buildoidvector(types, nargs)),
+						   ObjectIdGetDatum(rp_schema_oid()));
+}
+
 Oid
 rp_call_replacement(Oid function)
 {
+	const RpAdvisoryFunction *advisory = rp_advisory_function_find(function);
+
+	if (advisory != NULL)
+	{
+		const char *name =
+			advisory->action == RP_ADVISORY_LOCK ? "advisory_call" : "try_advisory_call";
+
+		return advisory->is_pair
+				   ? replacement_find(name, 4, (Oid[]) {INT4OID, INT4OID, OIDOID, BOOLOID})
+				   : replacement_find(name, 3, (Oid[]) {INT8OID, OIDOID, BOOLOID});
+	}
 	for (const Replaced *row = replaced; row < replaced + lengthof(replaced); row++)
 	{
-		if (row->function == function && OidIsValid(rp_schema_oid()))
-			return GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid,
-								   CStringGetDatum(row->replacement),
-								   PointerGetDatum(buildoidvector(row->types, row->nargs)),
-								   ObjectIdGetDatum(rp_schema_oid()));
+		if (row->function == function)
+			return replacement_find(row->replacement, row->nargs, row->types);
 	}
 	return InvalidOid;
 }
 
+static bool
+has_table(Node *node, void *context)
+{
+	if (node == NULL)
+		return false;
+	if (IsA(node, RangeTblEntry))
+		return ((RangeTblEntry *) node)->rtekind == RTE_RELATION;
+	if (IsA(node, Query))
+		return query_tree_walker((Query *) node, has_table, context, QTW_EXAMINE_RTES_BEFORE);
+	return expression_tree_walker(node, has_table, context);
+}
+
+/* Add which function a call stands for, and whether its key comes from the rows of a table. */
+static void
+advisory_arguments_add(FuncExpr *call, Node *query)
+{
+	bool is_for_row = contain_vars_of_level((Node *) call->args, 0) && has_table(query, NULL);
+
+	call->args = lappend(call->args, makeConst(OIDOID, -1, InvalidOid, sizeof(Oid),
+											   ObjectIdGetDatum(call->funcid), false, true));
+	call->args = lappend(call->args, makeBoolConst(is_for_row, false));
+}
+
+/* `context` is the whole tree. */
 static bool
 calls_replace(Node *node, void *context)
 {
@@ -78,6 +123,8 @@ calls_replace(Node *node, void *context)
 
 		if (OidIsValid(function) && call->funcid == F_SETVAL_REGCLASS_INT8)
 			call->args = lappend(call->args, makeBoolConst(true, false));
+		if (OidIsValid(function) && rp_advisory_function_find(call->funcid) != NULL)
+			advisory_arguments_add(call, context);
 		if (OidIsValid(function))
 			call->funcid = function;
 	}
@@ -87,7 +134,7 @@ calls_replace(Node *node, void *context)
 void
 rp_calls_replace(Node *expression)
 {
-	(void) calls_replace(expression, NULL);
+	(void) calls_replace(expression, expression);
 }
 
 static bool
@@ -100,6 +147,18 @@ has_word(const char *text, const char *word)
 			return true;
 	}
 	return false;
+}
+
+/* Return whether the text or the parse tree of a body may call a function for advisory locks. */
+static bool
+may_call_advisory(const char *source)
+{
+	static const char field[] = ":funcid ";
+	bool may_call = has_word(source, "advisory");
+
+	for (const char *at = source; !may_call && (at = strstr(at, field)) != NULL; at++)
+		may_call = rp_advisory_function_find(atooid(at + strlen(field))) != NULL;
+	return may_call && OidIsValid(rp_call_replacement(F_PG_ADVISORY_LOCK_INT8));
 }
 
 bool
@@ -118,6 +177,7 @@ rp_calls_forbid_inlining(Oid function)
 			is_null ? SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc, &is_null) : body);
 
 		/* the body is either a text, or a parse tree */
+		may_call = may_call_advisory(source);
 		for (const Replaced *row = replaced; row < replaced + lengthof(replaced); row++)
 			may_call |= (has_word(source, row->name) || strstr(source, row->node_text) != NULL) &&
 						OidIsValid(rp_call_replacement(row->function));

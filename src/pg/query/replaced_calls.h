@@ -1,6 +1,6 @@
 /*
  * replaced_calls.h
- *	  Lets the planner call functions of the extension in place of setval() and pg_notify().
+ *	  Lets the planner call functions of the extension in place of some of the server.
  */
 #ifndef RP_QUERY_REPLACED_CALLS_H
 #define RP_QUERY_REPLACED_CALLS_H

@@ -1,21 +1,23 @@
 /*
  * processes.c
- *	  Reads the server's array of processes, and the locks of this process.
+ *	  Reads the server's array of processes, and their locks.
  *
  * Relies on: InitProcGlobal() in PostgreSQL's proc.c puts the MaxBackends entries for sessions and
- * workers first, and gives each one a free list. ProcKill() there disowns the latch of an entry.
- * SetupLockInTable() in PostgreSQL's lock.c links each lock of a process into myProcLocks, and
- * only the process itself writes fpRelId.
+ * workers first and those of prepared transactions last, and gives each one a free list. ProcKill()
+ *there disowns the latch of an entry. SetupLockInTable() in PostgreSQL's lock.c links each lock of
+ *a process into myProcLocks, and only the process itself writes fpRelId.
  *
  * If a server differs: hints name no session, apply does not give way to a client, or a shutdown or
- * a leader that steps down misses a session. A new leader repeats the values of sequences.
+ * a leader that steps down misses a session. A new leader repeats the values of sequences. An
+ *advisory lock gets holders on two nodes.
  *
- * Test: "processes" in t/server/private_state.pl. t/apply/large_transactions_early.pl and
- * t/sequences/leader.pl test the locks.
+ * Test: "processes" in t/server/private_state.pl. t/apply/large_transactions_early.pl,
+ * t/sequences/leader.pl and t/locks/advisory.pl test the locks.
  */
 #include "postgres.h"
 
 #include "access/transam.h"
+#include "access/twophase.h"
 #include "miscadmin.h"
 #include "storage/lock.h"
 #include "storage/lwlock.h"
@@ -95,15 +97,15 @@ rp_process_waits_for_lock(void)
 }
 
 /*
- * Return this process's next lock after `previous` in one partition of the lock table, or NULL at
+ * Return the next lock of a process after `previous` in one partition of the lock table, or NULL at
  * the end. Pass NULL for the first lock. The caller has locked the partition. From PostgreSQL 16
  * on, the locks are in a dlist instead of a SHM_QUEUE.
  */
 static PROCLOCK *
-own_lock_next(int partition, PROCLOCK *previous)
+lock_next(PGPROC *process, int partition, PROCLOCK *previous)
 {
 #if PG_VERSION_NUM >= 160000
-	dlist_head *locks = &MyProc->myProcLocks[partition];
+	dlist_head *locks = &process->myProcLocks[partition];
 
 	if (previous == NULL)
 		return dlist_is_empty(locks) ? NULL : dlist_head_element(PROCLOCK, procLink, locks);
@@ -111,7 +113,7 @@ own_lock_next(int partition, PROCLOCK *previous)
 		return NULL;
 	return dlist_container(PROCLOCK, procLink, dlist_next_node(locks, &previous->procLink));
 #else
-	SHM_QUEUE *queue = &MyProc->myProcLocks[partition];
+	SHM_QUEUE *queue = &process->myProcLocks[partition];
 
 	return (PROCLOCK *) SHMQueueNext(queue, previous != NULL ? &previous->procLink : queue,
 									 offsetof(PROCLOCK, procLink));
@@ -128,7 +130,7 @@ rp_own_lock_is_waited_for(void)
 		PROCLOCK *own = NULL;
 
 		LWLockAcquire(LockHashPartitionLockByIndex(partition), LW_SHARED);
-		while (!waited_for && (own = own_lock_next(partition, own)) != NULL)
+		while (!waited_for && (own = lock_next(MyProc, partition, own)) != NULL)
 		{
 			const LOCK *lock = own->tag.myLock;
 			LockMethod method = GetLocksMethodTable(lock);
@@ -143,6 +145,35 @@ rp_own_lock_is_waited_for(void)
 		LWLockRelease(LockHashPartitionLockByIndex(partition));
 	}
 	return waited_for;
+}
+
+static void
+partition_visit(int partition, const LOCKTAG *tag, RpHeldLockVisitor visit, void *context)
+{
+	LWLockAcquire(LockHashPartitionLockByIndex(partition), LW_SHARED);
+	for (int i = 0; i < rp_process_count() + max_prepared_xacts; i++)
+	{
+		PROCLOCK *held = NULL;
+
+		while ((held = lock_next(&ProcGlobal->allProcs[i], partition, held)) != NULL)
+		{
+			const LOCKTAG *found = &held->tag.myLock->tag;
+
+			if (held->holdMask != 0 && (tag == NULL || memcmp(found, tag, sizeof(*tag)) == 0))
+				visit(i, found, held->holdMask, context);
+		}
+	}
+	LWLockRelease(LockHashPartitionLockByIndex(partition));
+}
+
+/* GetLockStatusData() would stop all other lockers, and copy all their locks. */
+void
+rp_held_locks_visit(const LOCKTAG *tag, RpHeldLockVisitor visit, void *context)
+{
+	if (tag != NULL)
+		partition_visit(LockHashPartition(LockTagHashCode(tag)), tag, visit, context);
+	for (int partition = 0; tag == NULL && partition < NUM_LOCK_PARTITIONS; partition++)
+		partition_visit(partition, NULL, visit, context);
 }
 
 static List *
@@ -176,10 +207,10 @@ rp_own_written_relations(void)
 	{
 		PROCLOCK *own = NULL;
 
-		if (own_lock_next(partition, NULL) == NULL)
+		if (lock_next(MyProc, partition, NULL) == NULL)
 			continue;
 		LWLockAcquire(LockHashPartitionLockByIndex(partition), LW_SHARED);
-		while ((own = own_lock_next(partition, own)) != NULL)
+		while ((own = lock_next(MyProc, partition, own)) != NULL)
 			relations = written_append(relations, own->tag.myLock->tag.locktag_field2);
 		LWLockRelease(LockHashPartitionLockByIndex(partition));
 	}

@@ -1,6 +1,6 @@
 /*
  * processes.h
- *	  Reads the server's array of processes, and the locks of this process.
+ *	  Reads the server's array of processes, and their locks.
  */
 #ifndef RP_SERVER_PROCESSES_H
 #define RP_SERVER_PROCESSES_H
@@ -30,6 +30,14 @@ bool rp_process_waits_for_lock(void);
 bool rp_own_lock_is_waited_for(void);
 /* Return the relations of users that this process has locked in ROW EXCLUSIVE mode, by OID. */
 List *rp_own_written_relations(void);
+
+/* `process` is the number of an entry. It is at least MaxBackends for a prepared transaction. */
+typedef void (*RpHeldLockVisitor)(int process, const LOCKTAG *tag, LOCKMASK modes, void *context);
+/*
+ * Call `visit` for each holder of a lock, or of all locks if `tag` is NULL. A part of the lock
+ * table is locked meanwhile. Weak locks on relations can be missing.
+ */
+void rp_held_locks_visit(const LOCKTAG *tag, RpHeldLockVisitor visit, void *context);
 
 /* Tell concurrent index builds not to wait for this transaction, which has no snapshot yet. */
 void rp_process_builds_safe_index(void);

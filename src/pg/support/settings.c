@@ -63,6 +63,7 @@ int rp_minority_writes = RP_MINORITY_WRITES_ALLOW;
 int rp_log_limit_action = RP_LOG_LIMIT_WARN;
 int rp_rejoin_mode = RP_REJOIN_FAILOVER;
 int rp_blocker_timeout_ms = 30000;
+int rp_advisory_locks = RP_ADVISORY_GROUP;
 int rp_ddl_lock = RP_DDL_LOCK_MAJORITY;
 int rp_ddl_lock_timeout_ms = 10000;
 int rp_replace_after_s = 600;
@@ -190,6 +191,12 @@ static const struct config_enum_entry minority_writes_values[] = {
 	{"allow", RP_MINORITY_WRITES_ALLOW, false},
 	{"reject", RP_MINORITY_WRITES_REJECT, false},
 	{NULL, 0, false}};
+
+static const struct config_enum_entry advisory_locks_values[] = {
+	{"group", RP_ADVISORY_GROUP, false},
+	{"local", RP_ADVISORY_LOCAL, false},
+	{NULL, 0, false},
+};
 
 static const struct config_enum_entry ddl_lock_values[] = {
 	{"majority", RP_DDL_LOCK_MAJORITY, false},
@@ -351,6 +358,11 @@ schema_settings_define(void)
 							 "Whether this node applies the schema changes of other nodes.",
 							 "They run as the role that has made them, also if it is a superuser.",
 							 &rp_apply_ddl, true, PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomEnumVariable(
+		"replp2p.advisory_locks",
+		"Whether an advisory lock holds for the whole group, or only on this node.", NULL,
+		&rp_advisory_locks, RP_ADVISORY_GROUP, advisory_locks_values, PGC_USERSET, 0, NULL, NULL,
+		NULL);
 	DefineCustomEnumVariable("replp2p.ddl_lock",
 							 "Whether a schema change needs the votes of a majority.",
 							 "With force it needs none. If another node changes the schema "

@@ -107,6 +107,8 @@ extern int rp_minority_writes;
  * apply needs. 0 = never (sighup, default 30000).
  */
 extern int rp_blocker_timeout_ms;
+/* Where the advisory locks of a session hold, as an RpAdvisoryLocks (any user, default group). */
+extern int rp_advisory_locks;
 /* How a schema change gets its turn, as an RpDdlLock (superuser, default majority). */
 extern int rp_ddl_lock;
 /* Maximum time that a schema change waits for those of other nodes (any user, default 10000). */
@@ -150,6 +152,13 @@ typedef enum RpRejoinMode
 	RP_REJOIN_FAILOVER, /* also the promotion of a standby */
 	RP_REJOIN_AUTO      /* also the node itself, at most once a day */
 } RpRejoinMode;
+
+/* Where the advisory locks of a session hold. */
+typedef enum RpAdvisoryLocks
+{
+	RP_ADVISORY_GROUP,
+	RP_ADVISORY_LOCAL /* on its node only */
+} RpAdvisoryLocks;
 
 /* How a schema change gets its turn. */
 typedef enum RpDdlLock

@@ -39,6 +39,7 @@
 #include "node/status/events.h"
 #include "node/status/faults.h"
 #include "node/subjects/closure_state.h"
+#include "node/subjects/lock_state.h"
 #include "node/subjects/schema_state.h"
 #include "server/callbacks.h"
 #include "server/interrupts.h"
@@ -51,6 +52,8 @@
 #define TURN_TIMEOUT_US (2 * USECS_PER_SEC)
 /* An event that is not sent in this time is sent after the next start. */
 #define EVENTS_TIMEOUT_US USECS_PER_SEC
+/* A member that gets no standing grant in this time waits for replp2p.dead_after instead. */
+#define LOCKS_TIMEOUT_US USECS_PER_SEC
 /* How often the launcher looks for a smart shutdown, and for the progress of a handover. */
 #define BEGIN_LOOK_US 250000
 #define HANDOVER_LOOK_US 10000
@@ -70,6 +73,7 @@ static bool any_client(void);
 static bool node_hand_over(RpNode *node, bool has_clients);
 static bool turn_is_awaited(RpNode *node);
 static bool events_are_awaited(RpNode *node);
+static bool locks_are_awaited(RpNode *node);
 static bool node_has_others(RpNode *node);
 static bool node_is_fetched(RpNode *node);
 static bool node_is_captured(RpNode *node);
@@ -263,7 +267,7 @@ node_hand_over(RpNode *node, bool has_clients)
 	if (!is_fetched || has_clients)
 		return is_fetched;
 	if (!turn_is_awaited(node) && node_is_sent(node))
-		return events_are_awaited(node);
+		return events_are_awaited(node) || locks_are_awaited(node);
 	if (!has_logged)
 		ereport(LOG, errmsg("waiting until another replp2p node stores the last transactions"));
 	has_logged = true;
@@ -303,6 +307,21 @@ events_are_awaited(RpNode *node)
 	if (until_us == 0)
 		until_us = rp_monotonic_us() + EVENTS_TIMEOUT_US;
 	return node->events->delivered < node->events->reported && rp_monotonic_us() < until_us;
+}
+
+/* Return whether a member lacks the grant that lets it take advisory locks without this node. */
+static bool
+locks_are_awaited(RpNode *node)
+{
+	static int64 until_us = 0;
+
+	if (!node->locks->is_running || node->locks->has_retired)
+		return false;
+	if (until_us == 0)
+		until_us = rp_monotonic_us() + LOCKS_TIMEOUT_US;
+	pg_atomic_write_u32(&node->locks->has_news, 1);
+	rp_worker_wake(node, RP_WORKER_GOSSIP);
+	return rp_monotonic_us() < until_us;
 }
 
 /* Return whether clients can have written on this node, and there are members to get that. */
