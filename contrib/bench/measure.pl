@@ -24,6 +24,7 @@ use Bench::Flow;
 use Bench::HotRows;
 use Bench::KeepUp;
 use Bench::Large;
+use Bench::Locks;
 use Bench::Measures;
 use Bench::Objects;
 use Bench::Placement;
@@ -48,7 +49,7 @@ my @MEASURES = (
 	[ memory => 0, \&Bench::Measures::memory ]);
 my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, @Bench::Bytes::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
 	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'further_node', 'placement', 'schema', 'schema_far', 'flow',
-	'large', 'real_schema', 'objects', 'hot_rows', 'beside_deletes', 'beside_bulk', 'distant', 'spokes', 'feeds');
+	'large', 'real_schema', 'objects', 'hot_rows', 'beside_deletes', 'beside_bulk', 'distant', 'locks', 'spokes', 'feeds');
 
 my @arguments = @ARGV;
 my %option = (
@@ -81,10 +82,10 @@ if ($option{packages})
 	exit 0;
 }
 
-if ($wanted{distant} && !$option{profile} && (my $why = Torture::Wan::enter($option{work}, @arguments)))
+if (($wanted{distant} || $wanted{locks}) && !$option{profile} && (my $why = Torture::Wan::enter($option{work}, @arguments)))
 {
-	print STDERR "the measure distant is left out: $why\n";
-	delete $wanted{distant};
+	print STDERR "the measures distant and locks are left out: $why\n";
+	delete @wanted{qw(distant locks)};
 }
 
 $| = 1;
@@ -504,6 +505,10 @@ sub round_run
 		turn($system, 1, $round, \&group_far, [ far => \&Bench::Measures::far ]);
 	}
 	distant_turns($_, $round) foreach $wanted{distant} ? @order : ();
+	foreach my $system ($wanted{locks} ? grep { $_->receivers_write } @order : ())
+	{
+		turn($system, 2, $round, sub { group_distant(@_, Bench::Locks::create()) }, [ locks => \&Bench::Locks::measure ]);
+	}
 	foreach my $system (grep { $_->can('synchronous') } @order)
 	{
 		turn($system, 1, $round, \&group_one_way, [ synchronous => \&Bench::Measures::synchronous ]) if $wanted{synchronous};

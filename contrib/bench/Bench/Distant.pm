@@ -15,7 +15,7 @@ use Torture::Wan;
 
 *now = \&Bench::Cluster::now;
 
-my $ROUND_TRIP_MS = 150;
+our $ROUND_TRIP_MS = 150;
 my $CLIENTS = 32;
 my $BACKLOG_MB = 300;
 our $NODES_FOR_ROLES = 16;

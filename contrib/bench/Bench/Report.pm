@@ -6,6 +6,7 @@ use warnings;
 
 use List::Util qw(uniq);
 
+use Bench::Locks;
 use Bench::Objects;
 
 our @COLUMNS = qw(measure role unit system peers round value);
@@ -109,6 +110,7 @@ our @SECTIONS = (
 	[ 'Inserts beside a local client', map { ($_, "$_, receiver cpu") } 'beside updates', 'beside deletes', 'beside a trigger' ],
 	[ 'Nodes that are 150 ms apart', map { "distant, $_" } 'verify() of 500 tables', 'join with 500 tables', 'CREATE ROLE, 16 nodes',
 		'a new password, 16 nodes', 'commit of 32 clients', 'backlog' ],
+	[ 'Explicit locks', Bench::Locks::names() ],
 	[ 'A large transaction', 'bulk of two writers, live', 'bulk of two writers, stored' ],
 	[ 'Real schemas', (map { ($_, "$_, receiver cpu", "$_, live with pauses") } 'simple tables', 'mixed tables'),
 		'mixed tables, by simple ones' ],
