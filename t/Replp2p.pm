@@ -408,6 +408,7 @@ sub schema
 	my ($dump, $err) = ('', '');
 
 	IPC::Run::run(\@command, '>', \$dump, '2>', \$err) or die "@command: $err";
+	$dump =~ s/^(    INCREMENT BY -?)(16|32|64|128|256|512)$/${1}1/mg;
 	return CORE::join "\n", grep { !/^\\(un)?restrict |^    (START WITH|MINVALUE|NO MINVALUE|MAXVALUE|NO MAXVALUE)/ } split /\n/, $dump;
 }
 

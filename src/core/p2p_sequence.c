@@ -35,6 +35,25 @@
  * For a pool, the limits show that it is divided. A user's own limits are unlikely to be mistaken
  * for ours, because they would have to be exactly one increment away from the boundaries of a part.
  *
+ * The first ids let a script count 1, 2, 3 on the node that has created a sequence. For a serial
+ * column in a group of two:
+ *
+ *						INCREMENT	START		MINVALUE	MAXVALUE
+ *	  the creator		1			1			-1776		134217728
+ *	  the other node	16			134217737	-1023		2147483647
+ *
+ * The definitions alone keep the nodes apart, also after TRUNCATE RESTART IDENTITY. The creator can
+ * change to an ordinary divided definition at any time, and nobody needs to know that.
+ *
+ * Nothing can change a definition while a statement draws from it. So there are as many first ids
+ * as a node with the least step has values: no statement runs out of them that a divided sequence
+ * would have served. A bigint sequence has only MAX_FIRST_IDS, because its values often go into
+ * integer columns.
+ *
+ * A pool counts without gaps in each range. So its creator only swaps its range for the one in
+ * which the sequence starts. That moves whole shares of the least step, in which no range changes
+ * its place.
+ *
  * A sequence with CYCLE repeats its values anyway, unless it has so many that it never comes to its
  * end. A sequence with few values does not have enough for all nodes. Neither is divided.
  */
@@ -43,6 +62,16 @@
 #include "p2p_numbers.h"
 
 #define DIVIDED_SHIFT P2P_NUMBERS
+
+/*
+ * The creator's MAXVALUE is the last of the first ids. So that a dump of the creator can be
+ * restored with the user's limits, a MINVALUE of 1 is replaced by 1 - FIRST_IDS_SHIFT if MAXVALUE
+ * is the default, and else by FIRST_IDS_MIRROR - MAXVALUE. A descending sequence has the opposite
+ * signs.
+ */
+#define FIRST_IDS_SHIFT 1777
+#define FIRST_IDS_MIRROR 7
+#define MAX_FIRST_IDS UINT64_C(1000000000)
 
 /* CYCLE has no effect on a sequence with more values than this. */
 #define MANY_VALUES UINT64_C(100000000000)
@@ -66,6 +95,39 @@ static bool
 is_descending(const P2pSequence *sequence)
 {
 	return sequence->increment < 0;
+}
+
+bool
+p2p_sequence_is_after(const P2pSequence *sequence, int64_t a, int64_t b)
+{
+	return is_descending(sequence) ? a < b : a > b;
+}
+
+int64_t
+p2p_sequence_end(const P2pSequence *sequence)
+{
+	return is_descending(sequence) ? sequence->min : sequence->max;
+}
+
+/* Return how many values come after `from`, up to `to`. That can exceed the range of int64_t. */
+static uint64_t
+distance(const P2pSequence *sequence, int64_t from, int64_t to)
+{
+	return is_descending(sequence) ? (uint64_t) from - (uint64_t) to
+								   : (uint64_t) to - (uint64_t) from;
+}
+
+/* Return the nth value after `from`, which must exist. */
+static int64_t
+value_after(const P2pSequence *sequence, int64_t from, uint64_t n)
+{
+	return (int64_t) (is_descending(sequence) ? (uint64_t) from - n : (uint64_t) from + n);
+}
+
+int64_t
+p2p_sequence_middle(const P2pSequence *sequence, int64_t end)
+{
+	return value_after(sequence, sequence->start, distance(sequence, sequence->start, end) / 2);
 }
 
 /* Return whether a sequence is meant to repeat its values when it has used those in a span. */
@@ -134,7 +196,7 @@ pool_divide(const P2pSequence *pool, uint32_t number, uint32_t step)
 {
 	const Block *block = block_of(pool->start);
 	P2pSequence result = *pool;
-	int64_t before = block->first + p2p_numbers_place(number) * block->part;
+	int64_t before = block->first + p2p_numbers_place(number ^ pool->first.swap) * block->part;
 
 	/* the first range needs no margin below it */
 	result.min = before == 0 ? 1 : before + 1 + pool->increment;
@@ -143,6 +205,140 @@ pool_divide(const P2pSequence *pool, uint32_t number, uint32_t step)
 					   ? pool->start
 					   : pool_align(result.min, pool->start, pool->increment);
 	return result;
+}
+
+/* Return the swap that gives a number the share of a pool in which a value is. */
+static uint32_t
+swap_choose(int64_t value, uint32_t number)
+{
+	const Block *block = block_of(value);
+	int64_t part = value > block->first ? (value - block->first - 1) / block->part : 0;
+
+	return (p2p_numbers_place(part < P2P_NUMBERS ? (uint32_t) part : 0) ^ number) %
+		   P2P_NUMBERS_LEAST_STEP;
+}
+
+/* Return the first ids from a value on. */
+static P2pFirstIds
+first_ids_from(const P2pSequence *user, int64_t from)
+{
+	P2pFirstIds first = {.start = user->start, .end = p2p_sequence_end(user)};
+	uint64_t left = distance(user, from, first.end);
+	uint64_t more = left / P2P_NUMBERS_LEAST_STEP; /* than `from` */
+
+	if (user->increment > 1 || !p2p_sequence_is_after(user, first.end, from) || left <= P2P_NUMBERS)
+		return first;
+	if (more >= MAX_FIRST_IDS)
+		more = MAX_FIRST_IDS - 1;
+	/* each number keeps a value */
+	if (more > left - P2P_NUMBERS)
+		more = left - P2P_NUMBERS;
+	first.last = value_after(user, from, more);
+	first.exist = p2p_sequence_is_after(user, first.last, user->start);
+	return first;
+}
+
+P2pFirstIds
+p2p_first_ids_choose(const P2pSequence *user, int64_t position, uint32_t number)
+{
+	P2pFirstIds first;
+
+	if (!p2p_sequence_can_be_divided(user))
+		return (P2pFirstIds) {0};
+	first = first_ids_from(user, user->start);
+	if (first.exist && p2p_sequence_is_after(user, position, p2p_sequence_middle(user, first.last)))
+		first = first_ids_from(user, position);
+	first.swap = swap_choose(position, number);
+	return first;
+}
+
+/* Return a definition with other limits. `begin` is the one that is not its end. */
+static P2pSequence
+with_limits(P2pSequence sequence, int64_t begin, int64_t end)
+{
+	sequence.min = is_descending(&sequence) ? end : begin;
+	sequence.max = is_descending(&sequence) ? begin : end;
+	return sequence;
+}
+
+static int64_t
+begin_of(const P2pSequence *sequence)
+{
+	return is_descending(sequence) ? sequence->max : sequence->min;
+}
+
+static int64_t
+type_end(const P2pSequence *sequence)
+{
+	return is_descending(sequence) ? sequence->type_min : sequence->type_max;
+}
+
+/* Return whether a definition is the creator's, and has the user's limits in it. If so, read them.
+ */
+static bool
+limits_decode(const P2pSequence *held, P2pSequence *user)
+{
+	int64_t sign = held->increment;
+	int64_t begin = begin_of(held);
+	P2pFirstIds first;
+
+	if ((sign != 1 && sign != -1) || !p2p_sequence_is_after(held, held->start, 0) ||
+		!p2p_sequence_is_after(held, -sign * (P2P_NUMBERS / 2), begin))
+		return false;
+	if (begin == sign * (1 - FIRST_IDS_SHIFT))
+	{
+		*user = with_limits(*held, sign, type_end(held));
+		return true;
+	}
+	if (distance(held, begin, sign * FIRST_IDS_MIRROR) >= (uint64_t) held->type_max)
+		return false;
+	*user = with_limits(*held, sign, sign * FIRST_IDS_MIRROR - begin);
+	first = first_ids_from(user, user->start);
+	return first.exist && first.last == p2p_sequence_end(held);
+}
+
+P2pSequence
+p2p_first_ids_define(const P2pSequence *user)
+{
+	int64_t sign = user->increment;
+	int64_t end = p2p_sequence_end(user);
+	P2pSequence held = with_limits(*user, begin_of(user), user->first.last);
+	P2pSequence encoded;
+	P2pSequence decoded;
+
+	held.first.start = user->start;
+	held.first.end = end;
+	if (begin_of(user) != sign)
+		return held;
+	encoded = with_limits(held,
+						  end == type_end(user) ? sign * (1 - FIRST_IDS_SHIFT)
+												: sign * FIRST_IDS_MIRROR - end,
+						  user->first.last);
+	return limits_decode(&encoded, &decoded) && p2p_sequence_end(&decoded) == end ? encoded : held;
+}
+
+bool
+p2p_first_ids_are_held(const P2pSequence *sequence)
+{
+	return sequence->first.exist && (sequence->increment == 1 || sequence->increment == -1) &&
+		   p2p_sequence_end(sequence) == sequence->first.last;
+}
+
+bool
+p2p_first_ids_are_dumped(const P2pSequence *sequence)
+{
+	P2pSequence user;
+
+	return !p2p_first_ids_are_held(sequence) && limits_decode(sequence, &user);
+}
+
+/* Return the first value from `from` on that is none of the first ids. */
+static int64_t
+first_ids_skip(const P2pSequence *sequence, int64_t from)
+{
+	return sequence->first.exist && !p2p_sequence_is_after(sequence, from, sequence->first.last)
+			   ? value_after(sequence, sequence->first.last, 1)
+			   : from;
 }
 
 /*
@@ -156,7 +352,7 @@ p2p_sequence_is_divided(const P2pSequence *sequence)
 {
 	int64_t step = is_descending(sequence) ? -(sequence->increment + 1) + 1 : sequence->increment;
 
-	if (p2p_sequence_is_range(sequence))
+	if (p2p_sequence_is_range(sequence) || p2p_first_ids_are_held(sequence))
 		return true;
 	if (wraps(sequence, sequence->min, sequence->max) || step < P2P_NUMBERS_LEAST_STEP ||
 		step > P2P_NUMBERS || (step & (step - 1)) != 0)
@@ -207,14 +403,27 @@ sequence_undivided(const P2pSequence *divided)
 		if (user.start < user.min + divided->increment)
 			user.start = user.min;
 	}
+	if (user.first.exist)
+		user.start = user.first.start;
 	return user;
+}
+
+static P2pSequence
+user_definition(const P2pSequence *sequence)
+{
+	P2pSequence user;
+
+	if (limits_decode(sequence, &user))
+		return user;
+	if (p2p_first_ids_are_held(sequence))
+		return with_limits(*sequence, begin_of(sequence), sequence->first.end);
+	return p2p_sequence_is_divided(sequence) ? sequence_undivided(sequence) : *sequence;
 }
 
 P2pSequence
 p2p_sequence_divide(const P2pSequence *sequence, uint32_t number, uint32_t step)
 {
-	P2pSequence result =
-		p2p_sequence_is_divided(sequence) ? sequence_undivided(sequence) : *sequence;
+	P2pSequence result = user_definition(sequence);
 	bool descending = is_descending(&result);
 
 	/* a user has set the increment of a divided sequence, which still has the shifted limit */
@@ -226,6 +435,9 @@ p2p_sequence_divide(const P2pSequence *sequence, uint32_t number, uint32_t step)
 		return result;
 	if (is_pool(&result))
 		return pool_divide(&result, number, step);
+	result.first.start = result.start;
+	result.first.end = p2p_sequence_end(&result);
+	result.start = first_ids_skip(&result, result.start);
 	if (descending)
 	{
 		result.start -= modulo(result.start - 1 - number, step);
@@ -247,6 +459,8 @@ p2p_sequence_next(const P2pSequence *sequence, int64_t from, int64_t *value)
 	int64_t step = sequence->increment < 0 ? -sequence->increment : sequence->increment;
 	int64_t offset;
 
+	if (step > 1)
+		from = first_ids_skip(sequence, from);
 	if (!is_descending(sequence) && from < sequence->min)
 		from = sequence->min;
 	if (is_descending(sequence) && from > sequence->max)

@@ -8,12 +8,24 @@
  *
  * A sequence with an increment above 1 keeps its increment. Each node then uses its own range of
  * values.
+ *
+ * The *first ids* of a sequence are an exception: they all belong to the node that has created it.
  */
 #ifndef P2P_SEQUENCE_H
 #define P2P_SEQUENCE_H
 
 #include <stdbool.h>
 #include <stdint.h>
+
+/* What all nodes know about the first ids of a sequence. Its definition does not tell this. */
+typedef struct P2pFirstIds
+{
+	bool exist;    /* only with increment 1 or -1; the next three fields need this */
+	int64_t last;  /* no node but the creator generates this value, or one before it */
+	int64_t start; /* the user's START */
+	int64_t end;   /* the user's MAXVALUE, or MINVALUE if the sequence descends */
+	uint32_t swap; /* in a pool, number n has the range of number n ^ swap */
+} P2pFirstIds;
 
 /* The definition of a sequence, as in pg_sequence. */
 typedef struct P2pSequence
@@ -25,6 +37,7 @@ typedef struct P2pSequence
 	int64_t type_min; /* limits of its data type */
 	int64_t type_max;
 	bool cycle;
+	P2pFirstIds first;
 } P2pSequence;
 
 /*
@@ -51,9 +64,31 @@ bool p2p_sequence_can_be_divided(const P2pSequence *sequence);
  * Return the definition with which a sequence generates only the values of one node. number and
  * step are those of the node's P2pNumberOwner. *sequence may be a user's definition, or may already
  * be divided. With step 1, the result is the undivided definition, for a database that is not a
- * node.
+ * node. With any other step, it has none of the first ids.
  */
 P2pSequence p2p_sequence_divide(const P2pSequence *sequence, uint32_t number, uint32_t step);
+
+/* Return whether value a comes after b, in the direction of a sequence. */
+bool p2p_sequence_is_after(const P2pSequence *sequence, int64_t a, int64_t b);
+/* Return the limit towards which a sequence moves. */
+int64_t p2p_sequence_end(const P2pSequence *sequence);
+
+/*
+ * Return the first ids of a user's definition for its creator, which has this number. position is
+ * the first value that the sequence has not given out.
+ */
+P2pFirstIds p2p_first_ids_choose(const P2pSequence *user, int64_t position, uint32_t number);
+/*
+ * Return the definition with which the creator generates the first ids of a user's definition. It
+ * counts as divided. These ids must exist, and end after the start.
+ */
+P2pSequence p2p_first_ids_define(const P2pSequence *user);
+/* Return whether a definition is a result of p2p_first_ids_define(). */
+bool p2p_first_ids_are_held(const P2pSequence *sequence);
+/* Return whether a definition is such a result that has lost `first`, because it is from a dump. */
+bool p2p_first_ids_are_dumped(const P2pSequence *sequence);
+/* Return the value in the middle between the start of a sequence and a later value. */
+int64_t p2p_sequence_middle(const P2pSequence *sequence, int64_t end);
 
 /*
  * Set *value to the first value that the sequence generates at or after `from`, in the direction of

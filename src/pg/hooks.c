@@ -85,6 +85,7 @@
 #include "schema/turn/lock.h"
 #include "sequences/commands.h"
 #include "sequences/created.h"
+#include "sequences/first_limits.h"
 #include "sequences/led.h"
 #include "server/compat_executor.h"
 #include "server/compat_planner.h"
@@ -504,7 +505,11 @@ subjects_xact_event(XactEvent event)
 	if (event == XACT_EVENT_PRE_COMMIT)
 		rp_ids_schema_follow();
 	if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE)
+	{
 		rp_created_commit(rp_outgoing_count() > 0);
+		if (rp_outgoing_count() > 0)
+			rp_first_limits_commit();
+	}
 	/*
 	 * The server empties temporary tables after this callback, and their indexes can call
 	 * functions. No code of a user may run after the checks below, so do that now.

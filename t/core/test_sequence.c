@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -253,6 +254,182 @@ test_sequence_pool_keeps_its_values(void **state)
 	assert_true(here.min > (int64_t) 1 << 47 && here.start % 50 == 1);
 }
 
+/* Return a user's definition with the first ids that its creator chooses. */
+static P2pSequence
+created(P2pSequence user, uint32_t creator)
+{
+	user.first = p2p_first_ids_choose(&user, user.start, creator);
+	return user;
+}
+
+/* A node of the model below, with the state of its sequence. */
+typedef struct Node
+{
+	P2pSequence sequence;
+	int64_t position;
+} Node;
+
+/* Like nextval(): nothing but the definition decides. Returns false at the end. */
+static bool
+node_draw(Node *node, int64_t *value)
+{
+	*value = node->position;
+	if (*value < node->sequence.min || *value > node->sequence.max)
+		return false;
+	node->position += node->sequence.increment;
+	return true;
+}
+
+/* Like setval(). */
+static void
+node_move(Node *node, int64_t from)
+{
+	if (!p2p_sequence_next(&node->sequence, from, &node->position))
+		node->position = p2p_sequence_end(&node->sequence) + node->sequence.increment;
+}
+
+/*
+ * Nodes draw, restart, set any value, and take the definition of another node, in a random order.
+ * The creator may end its first ids at any time, or never. No node knows what another one has done.
+ */
+static void
+first_ids_run(const P2pSequence *user, uint32_t seed)
+{
+	static const uint32_t numbers[] = {0, 8, 4, 12};
+	static uint8_t drawn_by[UINT16_MAX + 1];
+	uint32_t creator = seed % 4;
+	P2pSequence known = created(*user, numbers[creator]);
+	uint64_t random = seed;
+	Node nodes[4];
+	int64_t value;
+
+	memset(drawn_by, 0, sizeof(drawn_by));
+	for (uint32_t i = 0; i < 4; i++)
+	{
+		nodes[i].sequence = i == creator ? p2p_first_ids_define(&known)
+										 : p2p_sequence_divide(&known, numbers[i], 16);
+		node_move(&nodes[i], user->start);
+	}
+	assert_int_equal(nodes[creator].position, user->start);
+	for (int event = 0; event < 60; event++)
+	{
+		uint32_t bits = (uint32_t) ((random = random * 6364136223846793005 + 1) >> 33);
+		uint32_t i = bits % 4;
+		Node *node = &nodes[i];
+		P2pSequence restored;
+
+		if (bits / 4 % 8 == 0)
+			node->position = node->sequence.start;
+		else if (bits / 4 % 8 == 1)
+			node_move(node, user->increment * (int64_t) (bits / 32 % 5000));
+		else if (bits / 4 % 8 == 2)
+		{
+			const Node *sponsor = &nodes[bits / 32 % 4];
+
+			node->sequence = p2p_sequence_divide(&sponsor->sequence, numbers[i], 16);
+			node_move(node, sponsor->position);
+		}
+		for (uint32_t n = bits / 128 % 700; n > 0 && node_draw(node, &value); n--)
+		{
+			assert_true(drawn_by[(uint16_t) value] == 0 || drawn_by[(uint16_t) value] == i + 1);
+			drawn_by[(uint16_t) value] = (uint8_t) (i + 1);
+		}
+		restored = p2p_sequence_divide(&node->sequence, 0, 1);
+		assert_true(p2p_sequence_is_divided(&node->sequence));
+		assert_same(&restored, user);
+	}
+}
+
+static void
+test_sequence_first_ids_belong_to_the_creator(void **state)
+{
+	static const int64_t definitions[][4] = {
+		{1, 1, 1, INT16_MAX},   {1000, 1, 1, INT16_MAX}, {0, 1, 0, 9999},
+		{1, 1, 1, 1030},        {-1, -1, INT16_MIN, -1}, {500, -1, -9000, 700},
+		{-300, 1, -300, 20000}, {1, 1, -20000, 20000},   {1, 1, 1, 20000},
+	};
+
+	(void) state;
+	for (size_t i = 0; i < sizeof(definitions) / sizeof(definitions[0]); i++)
+	{
+		P2pSequence user = {.start = definitions[i][0],
+							.increment = definitions[i][1],
+							.min = definitions[i][2],
+							.max = definitions[i][3],
+							.type_min = INT16_MIN,
+							.type_max = INT16_MAX};
+
+		for (uint32_t seed = 0; seed < 200; seed++)
+			first_ids_run(&user, seed);
+	}
+}
+
+static void
+test_sequence_first_ids_suit_the_type(void **state)
+{
+	P2pSequence user = created(serial, 8);
+
+	(void) state;
+	/* as many as a divided sequence has values */
+	assert_int_equal(user.first.last, INT32_MAX / 16 + 1);
+	assert_int_equal(created(down, 0).first.last, -1000000000);
+	user = down;
+	user.start = user.max = INT64_MAX - 2 * P2P_NUMBERS;
+	assert_int_equal(created(user, 0).first.last, user.start - 999999999);
+	assert_false(p2p_first_ids_choose(&serial, INT32_MAX - P2P_NUMBERS, 0).exist);
+	assert_false(p2p_first_ids_choose(&serial, (int64_t) INT32_MAX + 1, 0).exist);
+}
+
+static void
+test_sequence_dump_of_the_creator_has_the_limits(void **state)
+{
+	(void) state;
+	for (int64_t end = 1100; end < 2 * (int64_t) INT32_MAX; end += end / 7)
+	{
+		for (int i = 0; i < 2; i++)
+		{
+			P2pSequence user = i == 0 ? serial : down;
+			P2pSequence dumped;
+
+			if (end < INT32_MAX)
+				*(i == 0 ? &user.max : &user.min) = end * user.increment;
+			dumped = created(user, 0);
+			assert_false(p2p_first_ids_are_dumped(&user));
+			dumped = p2p_first_ids_define(&dumped);
+			dumped.first = (P2pFirstIds) {0};
+			assert_true(p2p_first_ids_are_dumped(&dumped) && !p2p_sequence_is_divided(&dumped));
+			dumped = p2p_sequence_divide(&dumped, 0, 1);
+			assert_same(&dumped, &user);
+		}
+	}
+}
+
+static void
+test_sequence_pool_starts_on_its_creator(void **state)
+{
+	(void) state;
+	for (uint32_t creator = 0; creator < 16; creator++)
+	{
+		P2pSequence user = pool;
+		P2pSequence own;
+
+		user.start = creator % 2 == 0 ? 1 : 1000000001;
+		user = created(user, creator);
+		own = p2p_sequence_divide(&user, creator, 16);
+		assert_int_equal(own.start, user.start);
+		for (uint32_t number = 0; number < P2P_NUMBERS; number++)
+		{
+			P2pSequence share = p2p_sequence_divide(&user, number % 16, 16);
+			P2pSequence part = p2p_sequence_divide(&user, number, P2P_NUMBERS);
+
+			assert_true(part.min >= share.min && part.max <= share.max);
+			/* a node that doubles its step stays where it is */
+			assert_int_equal(part.min == share.min, number < 16);
+			assert_int_equal(share.min > own.max || share.max < own.min, number % 16 != creator);
+		}
+	}
+}
+
 int
 main(void)
 {
@@ -263,6 +440,10 @@ main(void)
 		cmocka_unit_test(test_sequence_next_value_is_the_nodes_own),
 		cmocka_unit_test(test_sequence_pools_of_all_nodes_differ),
 		cmocka_unit_test(test_sequence_pool_keeps_its_values),
+		cmocka_unit_test(test_sequence_first_ids_belong_to_the_creator),
+		cmocka_unit_test(test_sequence_first_ids_suit_the_type),
+		cmocka_unit_test(test_sequence_dump_of_the_creator_has_the_limits),
+		cmocka_unit_test(test_sequence_pool_starts_on_its_creator),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

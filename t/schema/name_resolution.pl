@@ -126,10 +126,10 @@ cases([qw(a b)], { conf => "replp2p.dead_after = 1\n" },
 		$g->sql($_, "INSERT INTO shown VALUES ('[secret,z]', '$_')") foreach $g->names;
 		$g->sql('b', "$swap; COMMIT");
 		as_mallory('a', q{SELECT setval('app.s', 9223372036854775807)});
-		$g->eventually('a', q{SELECT count(*) > 0 FROM replp2p.sequence_marks WHERE relation = 'app.s'::regclass}) or die 'no mark';
+		$g->eventually('a', q{SELECT count(*) > 0 FROM replp2p.sequence_marks WHERE relation = 'app.s'::regclass AND number >= 0}) or die 'no mark';
 		$g->sql_all('SELECT replp2p.resume_apply()');
 		$g->sync;
-		is($g->sql('b', q{SELECT value FROM replp2p.sequence_marks WHERE relation = 'app.s'::regclass}), '',
+		is($g->sql('b', q{SELECT value FROM replp2p.sequence_marks WHERE relation = 'app.s'::regclass AND number >= 0}), '',
 			"her mark is not that of another role's sequence");
 		is($g->sql('b', q{SELECT count(*) FROM replp2p.siblings WHERE key ->> 's' = '[secret,z]'}), 2,
 			'siblings are shown without her cast');

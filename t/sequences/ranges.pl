@@ -99,10 +99,11 @@ is($next->('by_identity_id_seq'), $own, 'after ALTER TABLE ALTER RESTART');
 $g->ddl('BEGIN; CREATE TABLE later (id serial PRIMARY KEY, node text); INSERT INTO later SELECT FROM generate_series(1, 30); COMMIT');
 is($g->sql($_, q{SELECT max(id), nextval('later_id_seq') > 30 FROM later}), '30|t', "$_ continues after the consecutive ids of a new table")
   foreach $g->names;
-is($next->('later_id_seq'), $own, 'with values of its own');
+my $others = $own =~ s/^\d+//r;
+is($next->('later_id_seq'), "0$others", 'the others with values of its own');
 $g->sql('a', 'TRUNCATE later RESTART IDENTITY');
 $g->sync;
-is($next->('later_id_seq'), $own, 'after TRUNCATE RESTART IDENTITY');
+is($next->('later_id_seq'), "1$others", 'after TRUNCATE RESTART IDENTITY');
 
 #
 # Pools of an ORM keep their increment.

@@ -9,7 +9,9 @@ cases([qw(a b)],
 	'Many calls in one transaction do not hold up other nodes' => sub {
 		my ($g) = @_;
 
-		$g->ddl('CREATE ROLE eve LOGIN; CREATE SEQUENCE often; GRANT UPDATE ON often TO eve');
+		$g->ddl('CREATE ROLE eve LOGIN');
+		$g->sql('b', 'CREATE SEQUENCE often; GRANT UPDATE ON often TO eve');    # so that b has these values
+		$g->sync;
 		$g->sql_as('eve', 'a', q{SELECT count(setval('often', i * 10000)) FROM generate_series(1, 40) i});
 		is($g->sql('a', q{SELECT count(*) FROM replp2p.schema_changes WHERE command ~ 'often.*RESTART'}), 2,
 			'a transaction sends its first and its greatest value');
@@ -115,7 +117,7 @@ cases([qw(a b)],
 			[ 'DROP SEQUENCE s@.s; DROP MATERIALIZED VIEW s@.m; #', '' ])
 		{
 			$n++;
-			my $create = "CREATE SEQUENCE s$n.s; CREATE MATERIALIZED VIEW s$n.m AS TABLE t WITH NO DATA";
+			my $create = "CREATE SEQUENCE s$n.s AS smallint; CREATE MATERIALIZED VIEW s$n.m AS TABLE t WITH NO DATA";
 			my ($command, $expected) = map { s/@/$n/gr =~ s/#/$create/r } @$case;
 
 			$g->ddl("CREATE SCHEMA s$n; $create");
@@ -128,7 +130,7 @@ cases([qw(a b)],
 				SQL
 			$g->ddl('DROP MATERIALIZED VIEW ' . (split / /, $expected)[1]) if $expected;
 		}
-		$g->ddl('CREATE SEQUENCE s');
+		$g->ddl('CREATE SEQUENCE s AS smallint');
 		$g->ddl_at_once(a => q{SELECT setval('s', 5000)}, b => q{SELECT setval('s', 3000)});
 		is($g->sql($_, q{SELECT nextval('s') BETWEEN 5000 AND 5100}), 't', "the greatest value wins on $_") foreach $g->names;
 	},
@@ -136,15 +138,15 @@ cases([qw(a b)],
 	'setval() reaches the other nodes when it is repeated, and has no effect when it is refused' => sub {
 		my ($g) = @_;
 
-		$g->ddl('CREATE ROLE eve LOGIN; CREATE TABLE t (id serial PRIMARY KEY); GRANT UPDATE ON t_id_seq TO eve');
+		$g->ddl('CREATE ROLE eve LOGIN; CREATE TABLE t (id smallserial PRIMARY KEY); GRANT UPDATE ON t_id_seq TO eve');
 
-		my $own = $g->sql('a', q{SELECT start_value + 1000 * increment_by FROM pg_sequences WHERE sequencename = 't_id_seq'});
+		my $own = $g->sql('a', q{SELECT start_value + 3200 FROM pg_sequences WHERE sequencename = 't_id_seq'});
 		$g->ddl("BEGIN; SELECT setval('t_id_seq', $own); $_") foreach qw(ROLLBACK COMMIT);
 		is($g->sql('b', "SELECT nextval('t_id_seq') > $own"), 't', 'an import that is retried raises the sequence everywhere');
 
 		$g->ddl(q{SELECT replp2p.set_node_role('b', 'read_only')});
 		my $before = $g->sql('b', 'SELECT last_value FROM t_id_seq');
-		like($g->sql_as('eve', 'b', q{SELECT setval('t_id_seq', 1000000)}), qr/25006/, 'a read-only node refuses setval()');
+		like($g->sql_as('eve', 'b', q{SELECT setval('t_id_seq', 30000)}), qr/25006/, 'a read-only node refuses setval()');
 		is($g->sql('b', 'SELECT last_value FROM t_id_seq'), $before, 'and keeps its value');
 	});
 

@@ -146,8 +146,11 @@ sub features_wait_for_late
 	my ($g, $name) = @_;
 	my $spoke = $g->dsn_of($name) . ' hubs=b';
 
-	return if $release_version ne '0.1.0';
+	$g->sql($name, 'CREATE SEQUENCE early');
 	$g->sync;
+	cmp_ok($g->sql($name, q{SELECT increment FROM replp2p.sequences WHERE relation = 'early'::regclass}), '>', 1, 'a new sequence has no first ids yet')
+	  unless has_leader($g, $name);
+	return if $release_version ne '0.1.0';
 	like(refusal($g, $name, $_->[1]), qr/are updated: late\./, "$_->[0] names the member that is not updated")
 	  foreach [ by_column => $BY_COLUMN ], [ 'a feed' => q{SELECT replp2p.add_partner('shop', role => 'pg_monitor')} ],
 	  [ 'a spoke' => "SELECT replp2p.set_node_dsn('$name', '$spoke')" ];
@@ -173,6 +176,7 @@ sub is_sound
 
 	ok($g->wait_until(sub { $g->log_version('late', $writer) == 3 }), 'the group changes to the new format');
 	$g->sql($writer, $BY_COLUMN);
+	is($g->sql($writer, q{CREATE SEQUENCE later; SELECT nextval('later'), nextval('later')}), '1|2', 'a new sequence counts from 1');
 	ok($ledger->advances, 'clients write after that') foreach 1 .. 3;
 	$ledger->stop;
 	$g->sql($writer, 'UPDATE document SET edits = edits + 1');

@@ -23,6 +23,7 @@
 #include "schema/closure/confirm.h"
 #include "schema/run/receive.h"
 #include "schema/turn/turn_log.h"
+#include "sequences/created.h"
 #include "sequences/fill.h"
 #include "sequences/led.h"
 #include "sequences/marks.h"
@@ -125,12 +126,13 @@ closure_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 }
 
 /*
- * The table of marks also carries two other messages about sequences. Each function knows its own.
+ * The table of marks also carries other messages about sequences. Each function knows its own.
  */
 static void
 mark_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 {
-	if (!rp_fill_receive(txn, row) && !rp_led_receive(txn->node, txn->slot_version.slot, row))
+	if (!rp_fill_receive(txn, row) && !rp_created_receive(row) &&
+		!rp_led_receive(txn->node, txn->slot_version.slot, row))
 		rp_mark_receive(row);
 }
 

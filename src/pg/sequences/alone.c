@@ -17,6 +17,7 @@
 #include "query/catalog.h"
 #include "sequences/alone.h"
 #include "sequences/divide.h"
+#include "sequences/first_table.h"
 #include "sequences/marks.h"
 
 typedef struct Position
@@ -40,6 +41,7 @@ rp_alone_positions_find(void)
 
 		CHECK_FOR_INTERRUPTS();
 		position->relation = lfirst_oid(cell);
+		rp_first_table_keep(position->relation);
 		if (rp_sequence_is_of_node(position->relation) &&
 			rp_marks_end(position->relation, is_last, &position->value))
 			positions = lappend(positions, position);

@@ -36,7 +36,11 @@
 #include "sequences/created.h"
 #include "sequences/divide.h"
 #include "sequences/fill.h"
+#include "sequences/first_held.h"
+#include "sequences/first_limits.h"
+#include "sequences/first_table.h"
 #include "sequences/led_table.h"
+#include "sequences/like.h"
 #include "sequences/numbers.h"
 #include "sequences/setval.h"
 #include "support/own_lock.h"
@@ -49,6 +53,8 @@
 static List *touched = NIL;
 /* Sequences that were divided before an ALTER SEQUENCE. In TopTransactionContext. */
 static List *opened = NIL;
+/* Definitions that the running CREATE TABLE may copy (like.c). In TopTransactionContext. */
+static const List *copied = NIL;
 /* The sequences are being defined: what that touches does not count. */
 static bool defining = false;
 /*
@@ -74,6 +80,8 @@ rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, int su
 	if ((access == OAT_POST_CREATE || access == OAT_POST_ALTER) && !defining &&
 		class_id == RelationRelationId && sub_id == 0)
 		relation_note(&touched, object_id);
+	if (access == OAT_POST_CREATE)
+		rp_first_limits_note(class_id, object_id, sub_id);
 }
 
 void
@@ -83,9 +91,12 @@ rp_sequences_xact_event(XactEvent event)
 	{
 		touched = NIL;
 		opened = NIL;
+		copied = NIL;
 		resumes = false;
 		rp_created_reset();
 		rp_fill_reset();
+		rp_first_limits_reset();
+		rp_first_table_reset();
 	}
 }
 
@@ -131,7 +142,10 @@ sequences_due(const List *sequences)
 	{
 		Oid relation = lfirst_oid(cell);
 
+		rp_first_ids_undump(relation);
+		rp_first_limits_resume(relation);
 		if (rp_created_find(relation) != NULL || rp_led_is_whole(relation) ||
+			rp_first_ids_are_held(relation) ||
 			(!list_member_oid(opened, relation) && !rp_sequence_is_of_node(relation) &&
 			 rp_created_add(relation, false)))
 			continue;
@@ -258,6 +272,14 @@ alter_prepare(PlannedStmt *pstmt)
 		relation_note(&opened, relation);
 	rp_created_move_note(relation, false);
 	restart = options_read(statement, &change, &type);
+	rp_first_limits_alter(relation, &change);
+	if (restart != NULL &&
+		rp_first_limits_ignore(relation, &change,
+							   restart->arg != NULL ? &(int64) {defGetInt64(restart)} : NULL))
+	{
+		statement->options = list_delete_ptr(statement->options, restart);
+		restart = NULL;
+	}
 	change.restarts = restart != NULL;
 	if (restart != NULL && restart->arg != NULL && !change.sets_limits &&
 		!restart_prepare(relation, restart, OidIsValid(type)))
@@ -347,6 +369,8 @@ rp_sequences_utility(RpUtilityCall *call)
 	/* the server fills a column from its new sequence before the command ends */
 	bool precedes_fill = !is_complete && adding && IsA(statement, CreateSeqStmt);
 
+	if (is_complete || IsA(statement, CreateStmt))
+		copied = rp_like_sources(statement);
 	if (is_complete)
 		adding = adds;
 	if (adds)
@@ -354,6 +378,8 @@ rp_sequences_utility(RpUtilityCall *call)
 	rp_utility_continue(call);
 	if (adds)
 		rp_fill_end();
+	if (copied != NIL && IsA(statement, CreateSeqStmt))
+		rp_like_undivide(copied, list_copy(touched));
 	/* rows that the script of an extension inserts have the same ids on all nodes */
 	if (touched != NIL && (is_complete || precedes_fill) && !defining && !creating_extension)
 		sequences_define(sequences_due(touched_sequences()));

@@ -15,6 +15,8 @@
 #include "query/spare_locks.h"
 #include "sequences/copy.h"
 #include "sequences/divide.h"
+#include "sequences/first_held.h"
+#include "sequences/first_ids.h"
 
 /* The state of a local sequence before a join that copies only differences. */
 typedef struct Reached
@@ -41,8 +43,10 @@ sequences_reached(const RpSponsorSequence *sequences, int n)
 	for (int i = 0; i < n; i++)
 	{
 		reached[i].relation = rp_table_of(sequences[i].schema, sequences[i].name);
-		if (OidIsValid(reached[i].relation))
-			rp_sequence_state(reached[i].relation, &reached[i].last, &reached[i].called);
+		if (!OidIsValid(reached[i].relation))
+			continue;
+		rp_first_ids_end(reached[i].relation); /* so that a later leader skips them */
+		rp_sequence_state(reached[i].relation, &reached[i].last, &reached[i].called);
 	}
 	return reached;
 }
@@ -91,8 +95,12 @@ rp_sequences_copy(RpNode *node, const RpSponsorSequence *sequences, int n, bool 
 			rp_arg_text(sequences[i].last_value),
 			rp_arg_bool(sequences[i].is_called),
 		};
+		Oid relation = rp_table_of(sequences[i].schema, sequences[i].name);
 
 		rp_worker_check(node, RP_WORKER_JOIN);
+		/* the sponsor may have passed its first ids since it sent the definition */
+		if (rp_first_ids_are_held(relation))
+			rp_sequence_divide(relation, 0, 1);
 		rp_catalog_run(
 			"SELECT setval(seqrelid, CASE WHEN seqincrement > 0 THEN greatest($2::bigint, seqmin)"
 			" ELSE least($2::bigint, seqmax) END, $3)"

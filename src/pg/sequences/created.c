@@ -11,6 +11,8 @@
  * nextval() on another node. Apply also divides only at its commit, so that the commands find the
  * same definitions as on their origin. fill.c has the exception.
  *
+ * The origin also takes the values that follow, for its later transactions (first_ids.c).
+ *
  * With replp2p.replicate_ddl off, a user may create the same sequence on each node. It does not
  * wait.
  */
@@ -25,6 +27,8 @@
 #include "query/catalog.h"
 #include "sequences/created.h"
 #include "sequences/divide.h"
+#include "sequences/first_held.h"
+#include "sequences/first_ids.h"
 #include "sequences/led_table.h"
 #include "sequences/marks.h"
 #include "sequences/numbers.h"
@@ -125,6 +129,7 @@ rp_created_commit(bool is_sent)
 {
 	bool read_only = XactReadOnly;
 	List *sequences = NIL;
+	const List *divided;
 	RpCatalog catalog;
 	ListCell *cell;
 	uint32 number;
@@ -143,13 +148,30 @@ rp_created_commit(bool is_sent)
 	XactReadOnly = false; /* as it was for the command; a rollback restores it */
 	rp_catalog_open(&catalog);
 	foreach(cell, is_sent ? sequences : NIL)
+	{
 		created_publish(rp_created_find(lfirst_oid(cell)));
+		rp_first_ids_claim(lfirst_oid(cell), number);
+	}
 	rp_catalog_close(&catalog);
-	rp_sequences_divide(sequences, number, step, false);
+	if ((divided = rp_first_ids_omit(sequences)) != NIL)
+		rp_sequences_divide(divided, number, step, false);
 	rp_positions_skip(sequences);
 	XactReadOnly = read_only;
 	if (!rp_in_worker)
 		rp_sequences_warn(sequences);
+}
+
+bool
+rp_created_receive(TupleTableSlot *row)
+{
+	RpSentMark mark = rp_mark_decode(row);
+	Oid relation;
+
+	if (mark.number != RP_MARK_FIRST_IDS)
+		return false;
+	if (OidIsValid(relation = rp_mark_relation(row)))
+		rp_first_ids_receive(relation, &mark, rp_created_find(relation) != NULL);
+	return true;
 }
 
 void

@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "executor/tuptable.h"
 #include "nodes/pg_list.h"
 
 /* A sequence that this transaction has created. It may have been dropped or rolled back since. */
@@ -28,6 +29,8 @@ const List *rp_created_all(void);
 void rp_created_move_note(Oid relation, bool by_setval);
 /* Divide the sequences before a commit. is_sent: the transaction sends commands to other nodes. */
 void rp_created_commit(bool is_sent);
+/* Follow a row of replp2p.sent_sequence_marks. Return false unless it is about first ids. */
+bool rp_created_receive(TupleTableSlot *row);
 /* Call this at the end of a transaction. */
 void rp_created_reset(void);
 

@@ -3,8 +3,8 @@
  *	  Changes the definitions of sequences.
  *
  * All permanent sequences are changed, whether or not a table uses them, also those of extensions.
- * The definition itself shows whether this extension has changed it (p2p_sequence.c), so there is
- * no table that could disagree with it.
+ * The definition itself shows whether this extension has changed it (p2p_sequence.c). Only the
+ * first ids need a table (first_table.c).
  *
  * A pool is a sequence with an increment above 1. Each node gets its own range of a pool's values.
  * An application may use a pool without a column default, so this file searches other columns for
@@ -45,6 +45,7 @@
 
 #include "node/workers/worker.h"
 #include "query/catalog.h"
+#include "sequences/first_table.h"
 #include "support/depend.h"
 #include "query/pinned_name.h"
 #include "query/spare_locks.h"
@@ -94,6 +95,12 @@ rp_sequence_read(Oid relation, P2pSequence *sequence)
 						 : form->seqtypid == INT4OID ? PG_INT32_MAX
 													 : PG_INT64_MAX;
 	ReleaseSysCache(tuple);
+	/* the commits of a leader read whole sequences, which usually need no lookup */
+	sequence->first = (P2pFirstIds) {0};
+	if (p2p_sequence_is_divided(sequence) ||
+		(sequence->increment == 1 && sequence->max != sequence->type_max) ||
+		(sequence->increment == -1 && sequence->min != sequence->type_min))
+		sequence->first = rp_first_table_read(relation);
 	return true;
 }
 
@@ -304,18 +311,21 @@ columns_last(const List *columns, bool descending, int64 low, int64 high, int64 
 }
 
 /*
- * Move a value beyond those that are stored in the columns that use a sequence. Needs an open
- * catalog.
+ * Move a value beyond those that are stored in the columns that use a sequence. For the definition
+ * of the holder of the first ids, only these count. Needs an open catalog.
  */
 static void
-rows_skip(Oid relation, bool descending, int64 *from)
+rows_skip(Oid relation, const P2pSequence *sequence, int64 *from)
 {
+	bool descending = sequence->increment < 0;
 	int64 none = descending ? PG_INT64_MAX : PG_INT64_MIN;
 	int64 last = none;
-
 	/* any writer can store a bigint so far ahead that few values would be left after it */
-	(void) columns_last(users_find(relation), descending, *from / 2 + PG_INT64_MIN / 2,
-						*from / 2 + PG_INT64_MAX / 2 + 1, &last);
+	RpLimits limits = {*from / 2 + PG_INT64_MIN / 2, *from / 2 + PG_INT64_MAX / 2 + 1};
+
+	if (p2p_first_ids_are_held(sequence))
+		limits = (RpLimits) {sequence->min, sequence->max};
+	(void) columns_last(users_find(relation), descending, limits.low, limits.high, &last);
 	if (last == none)
 		return;
 	if (descending && last <= *from && last > PG_INT64_MIN)
@@ -368,22 +378,40 @@ pool_skip(Oid relation, const P2pSequence *pool, int64 *from)
 		*from = next;
 }
 
-bool
-rp_sequence_skip_rows(Oid relation, int64 *value)
+static bool
+stored_last(Oid relation, const P2pSequence *sequence, int64 *value)
 {
-	P2pSequence sequence;
 	RpCatalog catalog;
 	int64 from = *value;
 	int64 next;
 
 	rp_catalog_open(&catalog);
-	rows_skip(relation, false, &from);
+	rows_skip(relation, sequence, &from);
 	rp_catalog_close(&catalog);
-	if (from == *value || !rp_sequence_read(relation, &sequence) ||
-		!p2p_sequence_next(&sequence, from, &next))
+	if (from == *value || !p2p_sequence_next(sequence, from, &next))
 		return false;
 	*value = from - 1;
 	return true;
+}
+
+bool
+rp_sequence_skip_rows(Oid relation, int64 *value)
+{
+	P2pSequence sequence;
+
+	if (!rp_sequence_read(relation, &sequence))
+		return false;
+	if (p2p_first_ids_are_held(&sequence))
+		sequence = p2p_sequence_divide(&sequence, 0, 1);
+	return stored_last(relation, &sequence, value);
+}
+
+bool
+rp_sequence_skip_first_rows(Oid relation, int64 *value)
+{
+	P2pSequence sequence;
+
+	return rp_sequence_read(relation, &sequence) && stored_last(relation, &sequence, value);
 }
 
 /* Return whether a sequence is a pool: an application uses the values between two of its values. */
@@ -406,7 +434,7 @@ rows_are_ahead(Oid relation, const P2pSequence *sequence, int64 from)
 	if (is_pool(sequence))
 		pool_skip(relation, sequence, &after);
 	else
-		rows_skip(relation, sequence->increment < 0, &after);
+		rows_skip(relation, sequence, &after);
 	rp_catalog_close(&catalog);
 	return after != from;
 }
@@ -470,6 +498,8 @@ sequence_alter(Oid relation, const P2pSequence *to, const int64 *restart)
 	if (restart != NULL)
 		statement->options = lappend(statement->options, option_make("restart", *restart));
 	(void) AlterSequence(make_parsestate(NULL), statement);
+	if (to->first.exist)
+		rp_first_table_store(relation, &to->first);
 	CommandCounterIncrement();
 }
 
@@ -480,11 +510,8 @@ value_use(Oid relation, int64 value)
 	(void) DirectFunctionCall2(setval_oid, ObjectIdGetDatum(relation), Int64GetDatum(value));
 }
 
-/*
- * Change a definition, and continue with a value. If that is after its end, the sequence has ended.
- */
-static void
-sequence_continue(Oid relation, const P2pSequence *to, int64 next)
+void
+rp_sequence_continue(Oid relation, const P2pSequence *to, int64 next)
 {
 	int64 value = Max(to->min, Min(next, to->max));
 	RpCatalog catalog;
@@ -501,8 +528,11 @@ sequence_continue(Oid relation, const P2pSequence *to, int64 next)
 static bool
 concerns(Oid relation, uint32 step, P2pSequence *now)
 {
-	return rp_sequence_read(relation, now) &&
-		   (p2p_sequence_is_divided(now) || (step > 1 && p2p_sequence_can_be_divided(now))) &&
+	if (!rp_sequence_read(relation, now))
+		return false;
+	now->first = rp_first_table_read(relation);
+	return (p2p_sequence_is_divided(now) || p2p_first_ids_are_dumped(now) ||
+			(step > 1 && p2p_sequence_can_be_divided(now))) &&
 		   (!rp_led_is_whole(relation) || (step == 1 && rp_sequence_is_of_node(relation)));
 }
 
@@ -573,12 +603,14 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 	}
 	else
 	{
-		int64 after = from;
+		/* a node that has not used its values leaves no gap after the first ids */
+		int64 after =
+			now.first.exist && from == now.start ? p2p_sequence_divide(&now, 0, 1).start : from;
 
 		if (after_rows && is_pool(&now))
 			pool_skip(relation, &to, &after);
 		else if (after_rows)
-			rows_skip(relation, now.increment < 0, &after);
+			rows_skip(relation, &to, &after);
 		/* a row at the very end must not leave this node with the values of its sponsor */
 		has_next = p2p_sequence_next(&to, after, &next) || p2p_sequence_next(&to, from, &next);
 	}
@@ -612,6 +644,17 @@ rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_ro
 	}
 	rp_catalog_close(&catalog);
 	list_free(sequences);
+}
+
+void
+rp_sequence_divide(Oid relation, uint32 number, uint32 step)
+{
+	RpCatalog catalog;
+
+	keys.owner = InvalidOid;
+	rp_catalog_open(&catalog);
+	sequence_divide(relation, number, step, false);
+	rp_catalog_close(&catalog);
 }
 
 void
@@ -689,13 +732,13 @@ rp_sequence_undivide_for_alter(Oid relation, const RpSequenceChange *change)
 		if (is_pool(&now))
 			pool_skip(relation, &user, &next);
 		else
-			rows_skip(relation, now.increment < 0, &next);
+			rows_skip(relation, &now, &next);
 		rp_catalog_close(&catalog);
 		if (increment > 0 && now.increment > 0 && next <= user.max - 2 * VALUES_ON_THE_WAY)
 			next += VALUES_ON_THE_WAY;
 	}
 	if (changes || is_pool(&now) || needs_user_limits(&user, change))
-		sequence_continue(relation, &user, next);
+		rp_sequence_continue(relation, &user, next);
 }
 
 void
@@ -713,7 +756,7 @@ rp_sequence_fit(Oid relation, const RpSequenceChange *change)
 	if (to.min >= to.max || (Min(last, to.start) >= to.min && Max(last, to.start) <= to.max))
 		return;
 	to.start = Max(to.min, Min(to.start, to.max));
-	sequence_continue(relation, &to, rp_sequence_position(relation, &to));
+	rp_sequence_continue(relation, &to, rp_sequence_position(relation, &to));
 }
 
 bool
@@ -725,7 +768,7 @@ rp_sequence_exhaust_if_passed(Oid relation, int64 value)
 		return false;
 	/* in a pool, the value belongs to the range of another node */
 	if (!p2p_sequence_is_range(&now))
-		sequence_continue(relation, &now, value);
+		rp_sequence_continue(relation, &now, value);
 	return true;
 }
 
@@ -848,12 +891,14 @@ rp_sequence_raise(Oid relation, int64 value)
 static void
 restore_run(void *relation)
 {
+	P2pSequence now;
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	(void) set_config_option("lock_timeout", RESTORE_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
-	if (rp_sequence_is_of_node(*(Oid *) relation))
+	if (rp_sequence_is_of_node(*(Oid *) relation) ||
+		(rp_sequence_read(*(Oid *) relation, &now) && p2p_first_ids_are_dumped(&now)))
 		sequence_divide(*(Oid *) relation, 0, 1, true);
 	rp_catalog_close(&catalog);
 }

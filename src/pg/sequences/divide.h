@@ -29,7 +29,7 @@ List *rp_sequences_find(const List *which);
 
 /*
  * Read the definition of a sequence from pg_sequence into *sequence. Return false if there is no
- * such sequence.
+ * such sequence. The field `first` can be missing if the sequence is not divided.
  */
 bool rp_sequence_read(Oid relation, P2pSequence *sequence);
 /* Return whether a sequence exists, and has the definition of a node. */
@@ -62,6 +62,8 @@ int32 rp_sequence_used_percent(const P2pSequence *sequence, int64 last);
  * *value. Also do so if the sequence has no values after the greatest stored one.
  */
 bool rp_sequence_skip_rows(Oid relation, int64 *value);
+/* Likewise for the holder of the first ids, which ignores the values after them. */
+bool rp_sequence_skip_first_rows(Oid relation, int64 *value);
 
 /*
  * *value and *called are the arguments of setval() for a divided sequence. If they would set it
@@ -75,9 +77,13 @@ void rp_sequence_spare_rows(Oid relation, int64 *value, bool *called);
  * (core/p2p_sequence.c). `which` lists the OIDs of the sequences, and may include other relations;
  * NIL means all sequences. If after_rows is true, also skip the values that are stored in the
  * columns which use a sequence. Each altered sequence is locked in SHARE ROW EXCLUSIVE mode until
- * the transaction ends.
+ * the transaction ends. This node no longer holds their first ids afterwards.
  */
 void rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_rows);
+/* Likewise for one sequence, even if it is unlogged. */
+void rp_sequence_divide(Oid relation, uint32 number, uint32 step);
+/* Change a definition, and continue with a value. If that is after its end, the sequence ends. */
+void rp_sequence_continue(Oid relation, const P2pSequence *to, int64 next);
 /* Warn of each of these sequences that is not divided: nodes would generate the same ids. */
 void rp_sequences_warn(const List *sequences);
 

@@ -21,6 +21,7 @@
 #include "sequences/created.h"
 #include "sequences/divide.h"
 #include "sequences/fill.h"
+#include "sequences/first_ids.h"
 #include "sequences/marks.h"
 #include "sequences/numbers.h"
 #include "tables/replicated.h"
@@ -30,7 +31,7 @@
 static List *announced = NIL; /* for the next command */
 static List *positions = NIL; /* of the whole transaction */
 
-/* Other nodes use one value in each step, after those of the origin. */
+/* Other nodes use one value in each step, after those of the origin and its first ids. */
 bool
 rp_fill_fits(void)
 {
@@ -44,13 +45,16 @@ rp_fill_fits(void)
 	{
 		const RpCreated *entry = lfirst(cell);
 		P2pSequence sequence;
-		double position;
+		P2pFirstIds first;
+		int64 position;
 		double last;
 
 		if (!rp_sequence_awaits_division(entry->relation, &sequence) || sequence.increment > 1)
 			continue;
-		position = (double) rp_sequence_position(entry->relation, &sequence);
-		last = position + (position - (double) entry->before_fill) * step;
+		position = rp_sequence_position(entry->relation, &sequence);
+		first = p2p_first_ids_choose(&sequence, position, number);
+		last = (double) (first.exist ? first.last : position) +
+			   ((double) position - (double) entry->before_fill) * step;
 		if (last > (double) sequence.max || last < (double) sequence.min)
 			return false;
 	}
@@ -144,7 +148,11 @@ announced_divide(const RpSentMark *mark)
 	{
 		const RpSentMark *position = lfirst(cell);
 
-		if (position->sender_oid == mark->sender_oid)
+		if (position->sender_oid != mark->sender_oid)
+			continue;
+		if (position->number == RP_MARK_FIRST_IDS)
+			rp_first_ids_receive(relation, position, true);
+		else
 			rp_position_take(relation, position->value);
 	}
 	rp_sequences_divide(list_make1_oid(relation), number, step, false);

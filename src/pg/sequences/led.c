@@ -34,6 +34,7 @@
 #include "sequences/bounds.h"
 #include "sequences/created.h"
 #include "sequences/divide.h"
+#include "sequences/first_table.h"
 #include "sequences/led.h"
 #include "sequences/marks.h"
 #include "sequences/numbers.h"
@@ -146,7 +147,8 @@ position_own(Oid relation, const P2pSequence *sequence)
 	int64 position = rp_sequence_position(relation, sequence);
 	int64 start = p2p_sequence_divide(sequence, 0, 1).start;
 
-	return position == sequence->start && (start == 1 || p2p_sequence_is_range(sequence))
+	return position == sequence->start &&
+				   (start == 1 || sequence->first.exist || p2p_sequence_is_range(sequence))
 			   ? start
 			   : position;
 }
@@ -218,6 +220,7 @@ positions_follow(Oid relation, const P2pSequence *sequence, const int64 *positio
 	int64 own = position_own(relation, sequence);
 
 	rp_sequences_divide(list_make1_oid(relation), 0, 1, false);
+	rp_first_table_clear(relation);
 	if (is_divided)
 		rp_sequence_state_set(relation, own, false);
 	for (int i = 0; i < n; i++)
@@ -299,7 +302,10 @@ bound_follow(const RpLed *led, bool was_whole, int64 start)
 	if (!was_whole && rp_created_find(led->relation) == NULL)
 		rp_sequences_divide(list_make1_oid(led->relation), 0, 1, false);
 	if (!was_whole)
+	{
+		rp_first_table_clear(led->relation);
 		rp_sequence_start_set(led->relation, start);
+	}
 	rp_led_store(led);
 	rp_bound_take(led);
 }

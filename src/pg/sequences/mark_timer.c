@@ -3,7 +3,7 @@
  *	  Decides when the marks of sequences (marks.c) are checked.
  *
  * Capture clears RpProgress.marks_current when it sees a sequence advance in the WAL. So a node
- * whose sequences are not used reads none of them.
+ * whose sequences are not used reads none of them. The same check ends first ids that run out.
  *
  * Called by the health worker.
  */
@@ -14,6 +14,7 @@
 #include "node/progress/leadership.h"
 #include "node/progress/progress.h"
 #include "node/status/faults.h"
+#include "sequences/first_ids.h"
 #include "sequences/mark_timer.h"
 #include "sequences/marks.h"
 #include "sequences/numbers.h"
@@ -27,6 +28,8 @@ rp_mark_timer_run(RpMarkTimer *timer, RpNode *node, int rest)
 {
 	pg_atomic_uint32 *current = &node->progress->marks_current;
 	int64 before_us = rp_processor_us();
+	List *ending = NIL;
+	ListCell *cell;
 
 	if (rp_monotonic_us() < timer->due_us)
 		return timer->due_us;
@@ -36,8 +39,19 @@ rp_mark_timer_run(RpMarkTimer *timer, RpNode *node, int rest)
 	StartTransactionCommand();
 	if (!timer->has_number)
 		timer->has_number = rp_numbers_own(&timer->number, NULL);
-	if (timer->has_number && !rp_marks_publish(timer->number))
+	if (timer->has_number && !rp_marks_publish(timer->number, &ending))
 		pg_atomic_write_u32(current, 0);
+	foreach(cell, ending)
+	{
+		if (!rp_first_ids_try_end(lfirst_oid(cell)))
+			pg_atomic_write_u32(current, 0);
+		else if (list_length(ending) > 1)
+		{
+			/* clients must not wait for this lock while the worker waits for the next one */
+			pg_atomic_write_u32(current, 0);
+			break;
+		}
+	}
 	CommitTransactionCommand();
 	timer->due_us = rp_monotonic_us() + Max(MARKS_US, rest * (rp_processor_us() - before_us));
 	return timer->due_us;

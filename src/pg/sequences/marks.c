@@ -9,7 +9,7 @@
  * So each member publishes a mark for a sequence: a value that is a margin ahead of its last value.
  * When it has used half of the margin, it publishes the next mark. The first mark is a margin after
  * the start of the sequence, and needs no message. That of a pool is sent all the same, because no
- * other node knows that the range is in use.
+ * other node knows that the range is in use. So is that of a node which starts after the first ids.
  *
  * nextval() does not wait for a mark. So a mark is too low if a member uses more than half of the
  * margin, and is lost before the next mark has reached another member.
@@ -46,6 +46,7 @@
 #include "query/catalog.h"
 #include "query/published.h"
 #include "sequences/divide.h"
+#include "sequences/first_held.h"
 #include "sequences/marks.h"
 #include "tables/replicated.h"
 
@@ -82,12 +83,6 @@ margin_after(const P2pSequence *sequence, int64 value)
 	return -(int64) Min(((uint64) value - (uint64) sequence->min) / MARGIN_PARTS, MAX_MARGIN);
 }
 
-static bool
-is_after(const P2pSequence *sequence, int64 value, int64 other)
-{
-	return sequence->increment > 0 ? value > other : value < other;
-}
-
 /*
  * Return the furthest mark of a sequence number, or of all if number is -1. Marks beyond the limits
  * of the sequence belong to the ranges of other nodes. Needs an open catalog.
@@ -96,18 +91,21 @@ static int64
 mark_read(Oid relation, const P2pSequence *sequence, int32 number)
 {
 	static RpStatement select = {"SELECT value FROM replp2p.sequence_marks WHERE relation = $1"
-								 " AND $2 IN (number, -1) AND value BETWEEN $3 AND $4",
+								 " AND number >= 0 AND $2 IN (number, -1)"
+								 " AND value BETWEEN $3 AND $4",
 								 SPI_OK_SELECT};
 	RpArg args[] = {rp_arg_oid(relation), rp_arg_int4(number), rp_arg_int8(sequence->min),
 					rp_arg_int8(sequence->max)};
 	uint64 n = rp_statement_run(&select, args, lengthof(args));
 	int64 mark = sequence->start + margin_after(sequence, sequence->start);
 
-	if (n == 0 && number >= 0 && p2p_sequence_is_range(sequence))
+	if (n == 0 && number >= 0 &&
+		(p2p_sequence_is_range(sequence) ||
+		 (sequence->first.exist && !p2p_first_ids_are_held(sequence))))
 		mark = sequence->start;
 	for (uint64 i = 0; i < n; i++)
 	{
-		if (is_after(sequence, DatumGetInt64(rp_column(i, 1)), mark))
+		if (p2p_sequence_is_after(sequence, DatumGetInt64(rp_column(i, 1)), mark))
 			mark = DatumGetInt64(rp_column(i, 1));
 	}
 	SPI_freetuptable(SPI_tuptable);
@@ -201,7 +199,7 @@ mark_renew(Oid relation, int32 number)
 	if (!called && last == sequence.start)
 		return;
 	margin = margin_after(&sequence, last);
-	if (is_after(&sequence, last + margin / 2, mark_read(relation, &sequence, number)))
+	if (p2p_sequence_is_after(&sequence, last + margin / 2, mark_read(relation, &sequence, number)))
 	{
 		mark_store(relation, number, last + margin);
 		rp_mark_send(relation, number, last + margin);
@@ -209,9 +207,10 @@ mark_renew(Oid relation, int32 number)
 }
 
 bool
-rp_marks_publish(uint32 number)
+rp_marks_publish(uint32 number, List **ending)
 {
 	List *sequences = rp_sequences_find(NIL);
+	MemoryContext caller = CurrentMemoryContext;
 	RpCatalog catalog;
 	ListCell *cell;
 	bool complete = true;
@@ -226,6 +225,13 @@ rp_marks_publish(uint32 number)
 			continue;
 		}
 		mark_renew(lfirst_oid(cell), (int32) number);
+		if (ending != NULL && rp_first_ids_run_out(lfirst_oid(cell)))
+		{
+			MemoryContext old = MemoryContextSwitchTo(caller);
+
+			*ending = lappend_oid(*ending, lfirst_oid(cell));
+			MemoryContextSwitchTo(old);
+		}
 		UnlockRelationOid(lfirst_oid(cell), RP_SEQUENCE_READ_LOCK);
 	}
 	rp_catalog_close(&catalog);
@@ -381,7 +387,7 @@ mark_skip(Oid relation)
 		return;
 	mark = mark_read(relation, &sequence, -1);
 	rp_sequence_state(relation, &last, &called);
-	if (is_after(&sequence, last, mark))
+	if (p2p_sequence_is_after(&sequence, last, mark))
 		return;
 	/* if this node has no value from the mark on, the sequence ends */
 	if (!p2p_sequence_next(&sequence, mark, &next))

@@ -14,6 +14,8 @@
 /* In place of a sequence number, these say that the value is a position. ONLY APPEND. */
 #define RP_MARK_POSITION (-1) /* at the commit of a new sequence */
 #define RP_MARK_FILL (-2)     /* after the next command, which fills a column (fill.c) */
+/* The message of first_ids.c. Members that do not know it ignore numbers of this size. */
+#define RP_MARK_FIRST_IDS 2049
 /* These are the messages of led.c. */
 #define RP_MARK_CLAIM (-3)
 #define RP_MARK_REPORT (-4)
@@ -28,7 +30,7 @@ typedef struct RpSentMark
 	Oid sender_oid; /* of the sequence; a new name does not change it */
 	int32 number;
 	int64 value;
-	int64 claim; /* this and the rest are for led.c */
+	int64 claim; /* this and the rest are for led.c and first_ids.c */
 	int64 start;
 	bool is_called;
 } RpSentMark;
@@ -37,7 +39,7 @@ typedef struct RpSentMark
 void rp_mark_send(Oid relation, int32 number, int64 value);
 /* Send a mark that names no sequence. All releases ignore it. */
 void rp_mark_send_empty(void);
-/* Send a message of led.c, with the bound as its value. */
+/* Send a message of led.c or first_ids.c, with the bound as its value. */
 void rp_mark_send_led(const RpLed *led, int32 number);
 /* Return the sequence that a row of another member names, or InvalidOid. */
 Oid rp_mark_relation(TupleTableSlot *row);
@@ -47,9 +49,10 @@ RpSentMark rp_mark_decode(TupleTableSlot *row);
 /*
  * Publish a new mark for each sequence that is close to its last one. `number` is this node's
  * sequence number. Return false if a sequence was locked, so that the caller must retry. Call in a
- * transaction that can write.
+ * transaction that can write. Unless `ending` is NULL, append the sequences to it whose first ids
+ * run out.
  */
-bool rp_marks_publish(uint32 number);
+bool rp_marks_publish(uint32 number, List **ending);
 /* Send the positions of the divided sequences that this node has used, because it leaves. */
 void rp_last_positions_publish(void);
 /* Find a value that no other member has reached. Return false if none has used the sequence. */

@@ -39,6 +39,7 @@
 #include "query/catalog.h"
 #include "sequences/bounds.h"
 #include "sequences/divide.h"
+#include "sequences/first_held.h"
 #include "sequences/marks.h"
 #include "sequences/numbers.h"
 #include "server/compat_tables.h"
@@ -328,6 +329,7 @@ rp_numbers_begin(void)
 		return;
 	foreach(cell, rp_sequences_find(NIL))
 	{
+		rp_first_ids_undump(lfirst_oid(cell));
 		if (rp_sequence_is_divided(lfirst_oid(cell)))
 			rp_sequences_divide(list_make1_oid(lfirst_oid(cell)), number, step, false);
 	}
@@ -348,6 +350,13 @@ rp_numbers_use(bool after_rows)
 	foreach(cell, rp_led_all())
 		rp_bound_resume(lfirst_oid(cell));
 	rp_sequences_divide(NIL, number, step, after_rows);
+	/* these can become permanent again */
+	foreach(cell, rp_catalog_oids("SELECT oid FROM pg_catalog.pg_class"
+								  " WHERE relkind = 'S' AND relpersistence = 'u'"))
+	{
+		if (rp_first_ids_are_held(lfirst_oid(cell)))
+			rp_sequence_divide(lfirst_oid(cell), number, step);
+	}
 	rp_positions_skip(rp_sequences_find(NIL));
 	if (numbers_were_used())
 		rp_marks_skip(rp_sequences_find(NIL));
@@ -359,7 +368,7 @@ rp_numbers_publish_marks(void)
 	uint32 number;
 
 	if (rp_numbers_own(&number, NULL))
-		(void) rp_marks_publish(number);
+		(void) rp_marks_publish(number, NULL);
 }
 
 void
@@ -382,12 +391,15 @@ rp_numbers_share(RpNode *node, P2pNumbers *set)
 	if (owner->step > step)
 	{
 		int settings_level = NewGUCNestLevel();
+		List *sequences;
 
 		/* clients that need a sequence wait behind us */
 		(void) set_config_option("lock_timeout", SHARE_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
 								 GUC_ACTION_SAVE, true, 0, false);
 		rp_own_lock(RP_LOCK_NUMBERS, RP_EXCLUSIVE);
-		rp_sequences_divide(NIL, owner->number, owner->step, false);
+		sequences = rp_first_ids_omit(rp_sequences_find(NIL));
+		if (sequences != NIL)
+			rp_sequences_divide(sequences, owner->number, owner->step, false);
 		AtEOXact_GUC(true, settings_level);
 	}
 	log_free(log);
@@ -505,7 +517,7 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
 	self = node_find(log, &me->self);
 	if (self != P2P_NO_HEIR)
 	{
-		(void) rp_marks_publish(log->owners[self].number);
+		(void) rp_marks_publish(log->owners[self].number, NULL);
 		rp_last_positions_publish();
 	}
 	/* prefer a member that is up and no spoke, since sponsors will ask it for numbers */

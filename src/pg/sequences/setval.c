@@ -8,6 +8,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "catalog/pg_class.h"
 #include "fmgr.h"
 #include "miscadmin.h"
@@ -21,6 +22,7 @@
 #include "query/replaced_calls.h"
 #include "sequences/created.h"
 #include "sequences/divide.h"
+#include "sequences/first_ids.h"
 #include "sequences/led_table.h"
 #include "sequences/setval.h"
 
@@ -38,6 +40,14 @@ rp_setval_refuse(Oid function)
 				errmsg("cannot call setval() outside of a query"),
 				errdetail("The sequence could then generate the values of another node."),
 				errhint("Call it in a SELECT, or in a function of your own."));
+}
+
+/* Return whether a value is one of the first ids, and this node does not hold them. */
+static bool
+is_of_holder(const P2pSequence *sequence, int64 value)
+{
+	return sequence->first.exist && !p2p_first_ids_are_held(sequence) && value >= sequence->min &&
+		   value <= sequence->max && !p2p_sequence_is_after(sequence, value, sequence->first.last);
 }
 
 /*
@@ -72,6 +82,9 @@ is_raised(Oid relation, int64 value)
 	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_divided(&sequence) ||
 		sequence.increment < 0)
 		return false;
+	/* the state of this node does not tell how far the holder of the first ids is */
+	if (is_of_holder(&sequence, value))
+		return true;
 	InitFunctionCallInfoData(*call, NULL, 1, InvalidOid, NULL, NULL);
 	call->args[0].value = ObjectIdGetDatum(relation);
 	call->args[0].isnull = false;
@@ -87,15 +100,29 @@ is_raised(Oid relation, int64 value)
 static void
 step_set(Oid relation, bool may_set, RpSetval *call)
 {
+	P2pSequence sequence;
+
+	if (!rp_sequence_read(relation, &sequence))
+		return;
 	call->raises = may_set && is_raised(relation, call->used);
 	/*
 	 * the dump of a member has the last value of that member, and rows with greater ones of the
 	 * others
 	 */
+	if (p2p_first_ids_are_held(&sequence))
+	{
+		if (call->raises && rp_sequence_skip_first_rows(relation, &call->next))
+			call->is_called = true;
+		if (call->raises)
+			(void) rp_sequence_skip_rows(relation, &call->used);
+		return;
+	}
 	if (call->raises && rp_sequence_skip_rows(relation, &call->used))
 		call->is_called = true;
 	call->next = call->used;
-	if (value_round(relation, call->used, &call->next))
+	if (may_set && is_of_holder(&sequence, call->used))
+		rp_sequence_state(relation, &call->next, &call->is_called);
+	else if (value_round(relation, call->used, &call->next))
 		call->is_called = false;
 }
 
@@ -103,15 +130,16 @@ RpSetval
 rp_setval_adjust(Oid relation, int64 value, bool is_called)
 {
 	RpSetval result = {.next = value, .is_called = is_called, .used = value};
-	bool may_set;
+	/* setval() refuses other callers, who must not make us read the table before */
+	bool may_set = pg_class_aclcheck(relation, GetUserId(), ACL_UPDATE) == ACLCHECK_OK;
 
+	if (may_set && !XactReadOnly && !IsInParallelMode())
+		rp_first_ids_pass(relation, value);
 	/* the definition does not change until the end of the transaction */
 	if (get_rel_relkind(relation) == RELKIND_SEQUENCE)
 		LockRelationOid(relation, RowExclusiveLock);
 	if (rp_led_is_whole(relation))
 		return result;
-	/* setval() refuses other callers, who must not make us read the table before */
-	may_set = pg_class_aclcheck(relation, GetUserId(), ACL_UPDATE) == ACLCHECK_OK;
 	if (may_set)
 		rp_created_move_note(relation, true);
 	if (may_set && rp_pool_set(relation, false, &result.next, &result.is_called))

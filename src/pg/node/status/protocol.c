@@ -109,6 +109,42 @@ rp_members_not_updated(RpNode *node, uint8 version)
 	return names->data;
 }
 
+/* Return whether a member has said that it does not read a version. */
+static bool
+has_older_member(RpNode *node, uint8 version)
+{
+	bool found = false;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	for (int slot = 0; slot < node->nmembers; slot++)
+		found |= node->members[slot].status == RP_MEMBER_ADMITTED &&
+				 node->contacts->members[slot].reads != 0 &&
+				 node->contacts->members[slot].reads < version;
+	LWLockRelease(&node->contacts->lock);
+	LWLockRelease(&node->lock);
+	return found;
+}
+
+/* A member that is off can stay unknown, so a session waits only once. */
+bool
+rp_protocol_reached(RpNode *node, uint8 version)
+{
+	static int64 deadline_us = 0;
+
+	while (rp_protocol_group(node) < version)
+	{
+		if (has_older_member(node, version))
+			return false;
+		if (deadline_us == 0)
+			deadline_us = rp_monotonic_us() + AGREEMENT_US;
+		if (rp_monotonic_us() >= deadline_us)
+			return false;
+		rp_pause(AGREEMENT_POLL_MS, RP_WAIT_PEER);
+	}
+	return true;
+}
+
 void
 rp_protocol_required(RpNode *node, uint8 version, const char *feature)
 {

@@ -27,6 +27,7 @@
 #include "schema/run/pending.h"
 #include "schema/run/unordered.h"
 #include "sequences/divide.h"
+#include "sequences/first_ids.h"
 #include "support/own_lock.h"
 
 static Oid relation_find(const RpApplyTransaction *txn, const RpSchemaEntry *entry, char relkind,
@@ -47,8 +48,12 @@ rp_unordered_apply(const RpApplyTransaction *txn, RpSchemaEntry *entry)
 			relation = relation_find(txn, entry, RELKIND_SEQUENCE, RowExclusiveLock);
 			/* a concurrent command may have reversed it */
 			if (rp_sequence_read(relation, &sequence) && sequence.increment > 0)
-				rp_sequence_raise(relation, defGetInt64(linitial(
-												castNode(AlterSeqStmt, statement)->options)));
+			{
+				int64 value = defGetInt64(linitial(castNode(AlterSeqStmt, statement)->options));
+
+				rp_first_ids_pass(relation, value);
+				rp_sequence_raise(relation, value);
+			}
 			break;
 		case RP_COMMAND_REFRESH:
 			/* an earlier refresh may have locked the view */
