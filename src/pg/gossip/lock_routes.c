@@ -12,7 +12,6 @@
 #include "gossip/lock_routes.h"
 #include "gossip/peer_state.h"
 #include "locks/messages.h"
-#include "node/progress/contacts.h"
 #include "support/monotonic.h"
 
 /* A peer that does not answer gets no further LOCKS while so many requests are open. */
@@ -55,7 +54,10 @@ link_hurry(RpPeer *peer)
 	rp_link_retry_now(peer->poll);
 }
 
-/* Callback of rp_lock_messages_take(). A stale state of the receiver costs one repetition. */
+/*
+ * Callback of rp_lock_messages_take(). It also tries a receiver that counts as dead: a member
+ * without a link to this node needs some seconds to count as alive again.
+ */
 static int
 route_find(void *context, const RpLockPost *post)
 {
@@ -66,8 +68,7 @@ route_find(void *context, const RpLockPost *post)
 	if (!takes_messages(&peers->peers[slot]))
 	{
 		link_hurry(&peers->peers[slot]);
-		if (peers->node->contacts->swim.members[slot].state == P2P_SWIM_DEAD ||
-			post->envelope.relays == P2P_LOCK_MAX_RELAYS)
+		if (post->envelope.relays == P2P_LOCK_MAX_RELAYS)
 			return -1;
 		if (!receiver->is_spoke || (slot = relay_choose(peers, post, &receiver->hubs)) < 0)
 			slot = relay_choose(peers, post, NULL);
