@@ -83,7 +83,8 @@ sub DESTROY
 {
 	my ($self) = @_;
 
-	local ($?, $@) = ($?, $@);
+	local $? = 0;    # a test may be exiting
+	local $@ = '';
 	return if !$self->{psql} || ${^GLOBAL_PHASE} eq 'DESTRUCT';
 	return eval { $self->{psql}{run}->kill_kill };
 }

@@ -3,11 +3,14 @@ use strict;
 use warnings;
 use Test::More;
 use Replp2p;
+use Replp2p::Ends;
 use Replp2p::Leader;
 use Replp2p::Session;
 
+may_end(qr/^capture: signal 9/);
+
 my $g = Replp2p->group([qw(a b x y)], hubs => { x => 'a', y => 'b' },
-	conf => 'max_prepared_transactions = 1', schema => 'CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0)');
+	conf => "max_prepared_transactions = 1\nrestart_after_crash = on", schema => 'CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0)');
 my %on = map { $_ => Replp2p::Session->new($g, $_) } $g->names;
 
 sub dead_after_set
@@ -45,7 +48,7 @@ $on{y}->run('SELECT pg_advisory_xact_lock(1)');
 $on{y}->quit;
 $g->node('y')->stop('fast');
 is($on{$_}->run('SELECT pg_advisory_xact_lock(1)'), '', "$_ does not wait for a member that has shut down") foreach qw(a x);
-$g->up('y');
+$g->node('y')->start;
 $on{y} = Replp2p::Session->new($g, 'y');
 hands_over('y', 'a', 'after its start');
 
@@ -54,9 +57,7 @@ $on{y}->run('SELECT pg_advisory_lock(1)');
 $on{a}->start('SELECT pg_advisory_xact_lock(1); SELECT n FROM t');
 my $capture = $g->suspend('y', 'capture');
 $on{y}->run(q{UPDATE t SET n = 100; BEGIN; SELECT pg_advisory_xact_lock(2); PREPARE TRANSACTION 'p'});
-kill 'QUIT', $g->node('y')->{_pid};
-kill 'KILL', $capture;
-$g->node('y')->stop('immediate', fail_ok => 1);
+$g->crash('y', $capture);
 $g->up('y');
 is($on{a}->finish, 100, 'after a crash of the holder, the next one sees its unsent commit');
 is($on{a}->run(q{SET lock_timeout = '3s'; SELECT pg_advisory_xact_lock(2); RESET lock_timeout}), 'ERROR 55P03', 'a prepared transaction keeps its lock');
