@@ -64,7 +64,7 @@ my $s2 = $a->background_psql('postgres', on_error_stop => 0);
 	$s2->query_safe('BEGIN; ' . insert('other', 1, $rows));
 	spooled(2, 'so is another');
 	$g->sql('a', "INSERT INTO many1 VALUES (1)");
-	$s->query_safe("UPDATE t SET v = 'changed ' || id WHERE id % 3 = 0; DELETE FROM t WHERE id % 5 = 0; TRUNCATE emptied");
+	$s->query_safe("UPDATE t SET v = 'changed ' || id WHERE id % 3 = 0; DELETE FROM t WHERE id % 5 = 0; SET LOCAL replp2p.ddl_lock = force; TRUNCATE emptied");
 	$s2->query_safe(insert('other', $rows + 1, $rows));
 	$g->sync;
 	is($g->sql('b', "SELECT (SELECT count(*) FROM t) || ' ' || (SELECT count(*) FROM many1)"), '0 1',

@@ -66,7 +66,7 @@ sub apart
 	foreach my $step (@_)
 	{
 		if ($step =~ /^(\w) > (\w)$/) { deliver($1, $2) }
-		else { $g->sql(split(/: /, $step, 2)) }
+		else { $g->sql(substr($step, 0, 1), 'SET replp2p.ddl_lock = force;' . substr($step, 2)) }
 	}
 	between_all('resume_apply');
 	$g->sync;
@@ -155,7 +155,7 @@ history('a TRUNCATE undoes the earlier rows of its transaction', 0, 0,
 $g->sync;
 between_all('pause_apply');
 $g->sql('b', $insert);
-$g->sql('a', 'TRUNCATE t');
+$g->sql('a', 'SET replp2p.ddl_lock = force; TRUNCATE t');
 $g->sql('a', $insert);
 deliver(@$_) foreach [qw(a b)], [qw(b a)], [qw(a c)];
 ok($g->eventually('a', q{SELECT stable_seq = applied_seq FROM replp2p.stat_log, replp2p.stat_capture c,
