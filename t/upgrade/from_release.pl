@@ -209,6 +209,8 @@ cases([],
 
 		update($g, 'c', 'fast');
 		$g->sql('c', 'ALTER TABLE document ALTER edits TYPE bigint');    # a new node rewrites a table beside old writers
+		# old members get no closure that they cannot read
+		$g->sql('c', 'BEGIN; LOCK t; TRUNCATE profile; COMMIT; BEGIN; ALTER TABLE profile ADD n int; LOCK t; COMMIT');
 		$g->sync;
 		$g->add_cluster('new');
 		$g->join('new', 'b');    # through a node with the release

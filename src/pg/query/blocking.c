@@ -129,12 +129,6 @@ is_blocked_by_me(pid_t waiting, int between)
 	return false;
 }
 
-bool
-rp_blocking_process(pid_t waiting)
-{
-	return is_blocked_by_me(waiting, 1);
-}
-
 /* Return the role of a process if it is one of our workers and waits for a lock; otherwise NULL. */
 static const char *
 waiting_role(const volatile PGPROC *proc)
@@ -154,7 +148,7 @@ rp_blocking_our_worker(void)
 	{
 		const volatile PGPROC *proc = rp_process_at(i);
 
-		if (waiting_role(proc) != NULL && rp_blocking_process(proc->pid))
+		if (waiting_role(proc) != NULL && is_blocked_by_me(proc->pid, 1))
 			return true;
 	}
 	return false;

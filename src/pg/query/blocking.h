@@ -29,8 +29,6 @@ bool rp_blocking_schema_change(pid_t blocker);
  * chains end before the process `ignored`.
  */
 List *rp_blocking_chain(const List *pids, pid_t ignored);
-/* Return whether this process blocks the process `waiting`, or one that does. */
-bool rp_blocking_process(pid_t waiting);
 /*
  * Return whether one of our background workers waits for a lock, and this process blocks it, or
  * blocks a process that does.
