@@ -50,7 +50,7 @@ cases([qw(a b)],
 		schema => 'CREATE TABLE t (id int PRIMARY KEY); CREATE MATERIALIZED VIEW report AS SELECT 1'
 	},
 	'ALTER TABLE waits outside of the queue' => sub { behind_old_blocker(@_, 't', 'ALTER TABLE t ADD v int') },
-	'TRUNCATE waits outside of the queue' => sub { behind_old_blocker(@_, 't', 'TRUNCATE t') },
+	'TRUNCATE waits outside of the queue' => sub { behind_old_blocker(@_, 't', 'SET replp2p.ddl_lock = force; TRUNCATE t') },
 	'REFRESH waits outside of the queue' => sub { behind_old_blocker(@_, 'report', 'REFRESH MATERIALIZED VIEW report') },
 
 	'An index build for another table goes on meanwhile' => sub {

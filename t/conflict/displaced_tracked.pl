@@ -149,7 +149,7 @@ displace('4, 60, 5', '5, 60, 7');
 $g->ends('summed', 'another one', '1 51 25, 3 3 1, 5 60 7 | 4 60 5');
 write_over('apply', "INSERT INTO summed VALUES (4, 61, 20)", "UPDATE summed SET u = 61 WHERE id = 5",
 	'written over and displaced', '1 51 25, 3 3 1, 5 61 7 | 4 61 25');
-write_over('apply', "TRUNCATE summed", "INSERT INTO summed VALUES (4, 62, 30)",
+write_over('apply', "SET replp2p.ddl_lock = force; TRUNCATE summed", "INSERT INTO summed VALUES (4, 62, 30)",
 	'truncated, and written anew', '4 62 30 | none');
 
 # A client inserts the key of a displaced row. c has not seen the row that displaces it, and deletes

@@ -37,10 +37,11 @@ rp_lock_conflicts(const LockInstanceData *lock, LOCKMODE mode)
 			(lock->holdMask | LOCKBIT_ON(lock->waitLockMode))) != 0;
 }
 
-bool
-rp_lock_is_held_by_worker(Oid table, LOCKMODE mode)
+List *
+rp_lock_holding_workers(Oid table, LOCKMODE mode)
 {
 	const LockData *all = GetLockStatusData();
+	List *pids = NIL;
 
 	for (const LockInstanceData *lock = all->locks; lock < all->locks + all->nelements; lock++)
 	{
@@ -51,9 +52,9 @@ rp_lock_is_held_by_worker(Oid table, LOCKMODE mode)
 		if (proc != NULL && proc->lockGroupLeader != MyProc->lockGroupLeader &&
 			((proc->statusFlags & PROC_IS_AUTOVACUUM) != 0 ||
 			 GetBackgroundWorkerTypeByPid(lock->pid) != NULL))
-			return true;
+			pids = lappend_int(pids, lock->pid);
 	}
-	return false;
+	return pids;
 }
 
 bool

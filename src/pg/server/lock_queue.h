@@ -21,8 +21,8 @@ bool rp_lock_is_behind_group(const LockData *all, const LockInstanceData *wait, 
 /* Fail a process, if it still waits for the same lock. */
 void rp_lock_wait_end(const LockData *all, pid_t pid);
 
-/* Return whether autovacuum, or a worker outside of our lock group, has a conflicting lock. */
-bool rp_lock_is_held_by_worker(Oid table, LOCKMODE mode);
+/* Return the PIDs of autovacuum and of the workers outside our lock group whose locks conflict. */
+List *rp_lock_holding_workers(Oid table, LOCKMODE mode);
 
 /*
  * Fail the process `pid` if it waits for a table that a member of the lock group of `leader` has

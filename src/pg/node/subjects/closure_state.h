@@ -33,6 +33,7 @@ typedef struct RpClosureLabel
 	uint32 id;    /* of the lock that the transaction holds while it relies on the closure */
 	RpClosureKind kind;
 	bool overtakes; /* the transaction has a lock for which the queued closures wait anyway */
+	bool truncates; /* so the build of an index is not worth waiting for */
 } RpClosureLabel;
 
 /* A closure that gossip is to send for a transaction. */

@@ -21,7 +21,7 @@
  * The column "holder" of replp2p.closed_tables has this format, with numbers in network order:
  *
  *	  16 bytes, 4 bytes		id and epoch of the closing node
- *	  8, 4, 1, 1 bytes		the label: owner, id, kind, overtakes. From protocol version 3 on
+ *	  8, 4, 1, 1 bytes		the label: owner, id, kind, flags. From protocol version 3 on
  *
  * An element of confirmed_by has the first 20 bytes. An empty one marks a precaution.
  */
@@ -41,6 +41,9 @@
 #include "server/compat_values.h"
 
 #define LABEL_SIZE 14
+/* The flags of a label. ONLY APPEND. */
+#define FLAG_OVERTAKES 1
+#define FLAG_TRUNCATES 2
 /* The distance between serials, which leaves room for a closure that overtakes. */
 #define SERIAL_STEP 2
 
@@ -85,7 +88,8 @@ rp_holder_make(RpNode *node, int slot, const RpClosureLabel *label)
 	memcpy(at, &owner, sizeof(owner));
 	memcpy(at + sizeof(owner), &id, sizeof(id));
 	at[LABEL_SIZE - 2] = (char) label->kind;
-	at[LABEL_SIZE - 1] = (char) label->overtakes;
+	at[LABEL_SIZE - 1] =
+		(char) (label->overtakes * FLAG_OVERTAKES | label->truncates * FLAG_TRUNCATES);
 	return holder;
 }
 
@@ -102,7 +106,8 @@ rp_holder_label(const bytea *holder, RpClosureLabel *label)
 	label->owner = pg_ntoh64(label->owner);
 	label->id = pg_ntoh32(label->id);
 	label->kind = (RpClosureKind) Min((uint8) at[LABEL_SIZE - 2], RP_CLOSURE_STRICT);
-	label->overtakes = at[LABEL_SIZE - 1] != 0;
+	label->overtakes = (at[LABEL_SIZE - 1] & FLAG_OVERTAKES) != 0;
+	label->truncates = (at[LABEL_SIZE - 1] & FLAG_TRUNCATES) != 0;
 	return true;
 }
 

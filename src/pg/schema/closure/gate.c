@@ -24,6 +24,8 @@
  */
 #include "postgres.h"
 
+#include <signal.h>
+
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
@@ -347,9 +349,30 @@ table_attempt(Table *table, int timeout_ms)
 	memcpy(table->blockers, now, table->nblockers * sizeof(*now));
 }
 
-/* Try to lock a table, unless that is of no use now. */
+/*
+ * Queue for a table that workers have. Autovacuum gives way after deadlock_timeout. The build of an
+ * index ends only for a TRUNCATE, or else frequent locks would keep it from ever finishing.
+ */
 static void
-table_hold(Table *table)
+workers_displace(Table *table, const RpClosure *closure)
+{
+	const List *workers = rp_lock_holding_workers(table->oid, ShareLock);
+	const ListCell *cell;
+
+	foreach(cell, closure->label.truncates ? workers : NIL)
+	{
+		const char *type = GetBackgroundWorkerTypeByPid(lfirst_int(cell));
+
+		if (type != NULL && strcmp(type, "replp2p schema") == 0)
+			(void) kill(lfirst_int(cell), SIGTERM);
+	}
+	if (workers != NIL)
+		table_attempt(table, DeadlockTimeout + RP_LOCK_TIMEOUT_MS);
+}
+
+/* Try to lock a table of a closure, unless that is of no use now. */
+static void
+table_hold(Table *table, const RpClosure *closure)
 {
 	int64 now_us = rp_monotonic_us();
 
@@ -362,9 +385,7 @@ table_hold(Table *table)
 	else if (now_us - table->queued_for_worker_us >= WORKER_INTERVAL_US)
 	{
 		table->queued_for_worker_us = now_us;
-		/* autovacuum gives way after deadlock_timeout */
-		if (rp_lock_is_held_by_worker(table->oid, ShareLock))
-			table_attempt(table, DeadlockTimeout + RP_LOCK_TIMEOUT_MS);
+		workers_displace(table, closure);
 	}
 }
 
@@ -382,7 +403,7 @@ tables_hold(const RpClosure *closure)
 		if (!is_known)
 			*table = (Table) {lfirst_oid(cell), .attempt_ms = FIRST_ATTEMPT_MS};
 		if (!table->is_held)
-			table_hold(table);
+			table_hold(table, closure);
 		if (!table->is_held)
 			return false;
 	}

@@ -117,12 +117,13 @@ timeout_us(const RpGroupLock *lock, bool is_queued)
 static bool
 closure_send(const RpGroupLock *lock, const List *tables)
 {
+	RpClosureLabel label = {.kind = lock->kind, .truncates = lock->truncates};
 	const List *awaited = awaited_members(lock->node);
 	int64 deadline_us = rp_monotonic_us() + (awaited != NIL ? patience_us() : 0);
 
 	if (has_timeout(lock))
 		deadline_us = Min(deadline_us, timeout_us(lock, false));
-	if (rp_own_closure_add(lock->node, tables, lock->kind, deadline_us))
+	if (rp_own_closure_add(lock->node, tables, label, deadline_us))
 		return true;
 	if (awaited == NIL)
 		return false;

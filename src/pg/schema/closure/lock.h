@@ -16,6 +16,7 @@ typedef struct RpGroupLock
 {
 	RpNode *node;
 	RpClosureKind kind; /* RP_CLOSURE_SHARED or RP_CLOSURE_PRECAUTION */
+	bool truncates;
 	bool is_nowait;
 	int64 began_us; /* monotonic */
 } RpGroupLock;

@@ -50,7 +50,7 @@ static RpNode *releasing_node = NULL; /* its gossip must know when locks are rel
 
 static void transaction_begin(RpNode *node);
 static void kept_take(RpNode *node);
-static bool tables_request(const List *tables, RpClosureKind kind, bool are_roots,
+static bool tables_request(const List *tables, RpClosureLabel label, bool are_roots,
 						   int64 deadline_us);
 
 static bool
@@ -66,11 +66,11 @@ rp_own_closure_needs_no_turn(RpNode *node)
 }
 
 bool
-rp_own_closure_add(RpNode *node, const List *tables, RpClosureKind kind, int64 deadline_us)
+rp_own_closure_add(RpNode *node, const List *tables, RpClosureLabel label, int64 deadline_us)
 {
 	Assert(rp_own_closure_needs_no_turn(node));
 	transaction_begin(node);
-	return tables_request(tables, kind, false, deadline_us);
+	return tables_request(tables, label, false, deadline_us);
 }
 
 bool
@@ -82,7 +82,7 @@ rp_own_closure_add_roots(RpNode *node, const List *roots, RpClosureKind kind, in
 	if (is_unlabeled())
 		rp_own_lock_one(RP_LOCK_CLOSURE, 0, RP_SHARED);
 	kept_take(node);
-	return tables_request(roots, kind, true, deadline_us);
+	return tables_request(roots, (RpClosureLabel) {.kind = kind}, true, deadline_us);
 }
 
 static void
@@ -298,15 +298,16 @@ requests_are_sent(uint64 number)
 }
 
 static bool
-tables_request(const List *tables, RpClosureKind kind, bool are_roots, int64 deadline_us)
+tables_request(const List *tables, RpClosureLabel label, bool are_roots, int64 deadline_us)
 {
 	const List *closures = rp_closures_read(mine.node);
-	RpClosureRequest request = {.has_roots = are_roots};
+	RpClosureRequest request = {.label = label, .has_roots = are_roots};
 	bool is_done = true;
 	uint64 number = 0;
 
-	tables = rp_own_closure_lacks(closures, tables, kind);
-	request.label = (RpClosureLabel) {mine.owner, 0, kind, overtakes(closures, tables)};
+	tables = rp_own_closure_lacks(closures, tables, label.kind);
+	request.label.owner = mine.owner;
+	request.label.overtakes = overtakes(closures, tables);
 	for (int i = 0; i < list_length(tables) && is_done; i += RP_REQUEST_TABLES)
 	{
 		request.ntables = Min(list_length(tables) - i, RP_REQUEST_TABLES);

@@ -17,8 +17,9 @@
 /*
  * Close tables (OIDs) until the end of the transaction, unless it has closed them in this way. The
  * rollback of a subtransaction opens what that has closed. This does not wait for other members.
+ * The caller sets only the fields `kind` and `truncates` of the label.
  */
-bool rp_own_closure_add(RpNode *node, const List *tables, RpClosureKind kind, int64 deadline_us);
+bool rp_own_closure_add(RpNode *node, const List *tables, RpClosureLabel label, int64 deadline_us);
 /*
  * The same for a migration, which must be in the turn unless its node leads. A table includes its
  * descendants, and InvalidOid stands for all tables.

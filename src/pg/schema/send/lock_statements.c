@@ -5,8 +5,8 @@
  * The tables are closed before the server locks them, because apply must be able to write the rows
  * that are on their way. So this file finds them as the server will, but without its locks:
  * descendants, the tables of a view, and those that CASCADE reaches. A name can denote another
- *table after the wait, for example if the former holder has replaced the table by a copy. So the
- *search is repeated until it finds nothing new.
+ * table after the wait, for example if the former holder has replaced the table by a copy. So the
+ * search is repeated until it finds nothing new.
  *
  * A role closes only tables that it may lock. The server refuses the statement for other tables.
  *
@@ -78,6 +78,7 @@ rp_lock_statement_close(const Node *statement, bool is_top_level)
 	const LockStmt *locks = IsA(statement, LockStmt) ? (const LockStmt *) statement : NULL;
 	RpGroupLock lock = {.kind = locks != NULL && locks->mode == ShareLock ? RP_CLOSURE_SHARED
 																		  : RP_CLOSURE_PRECAUTION,
+						.truncates = locks == NULL,
 						.is_nowait = locks != NULL && locks->nowait,
 						.began_us = rp_monotonic_us()};
 	const List *closed = NIL;
