@@ -18,6 +18,16 @@ may_end(qr/^capture: signal 9/);
 
 sub left_out { return scalar(() = $_[0]->node($_[1])->log_text =~ /locks of tables go on without/g) }
 
+# Kill a process, and wait until its server has shut down for that reason.
+sub crash_server
+{
+	my ($g, $name, $pid) = @_;
+
+	$g->crash($name, $pid);
+	$g->wait_until(sub { !-e $g->node($name)->data_dir . '/postmaster.pid' }) or die "$name does not shut down";
+	$g->node($name)->stop('immediate', fail_ok => 1);
+}
+
 # Each step is [node, first statement, second statement]. Return the errors of the second statements.
 sub cycle
 {
@@ -116,8 +126,8 @@ cases([qw(a b c)], { schema => $schema },
 		$g->set($_, 'replp2p.dead_after', 120) foreach $g->names;
 		my $capture = $g->suspend('b', 'capture');
 		$g->sql('b', 'UPDATE t SET v = 10');
-		$g->crash('b', $capture);
-		$g->node($_)->stop('immediate') foreach qw(b a);
+		crash_server($g, 'b', $capture);
+		$g->node('a')->stop('immediate');
 		$g->node('a')->start;
 		my $session = session($g, 'a');
 		$session->start($add_one);
@@ -198,8 +208,7 @@ cases([qw(a b c)], { schema => $schema },
 		is(said($session, "BEGIN; $move; $drop"), '', 'and of the same one');
 		my $capture = $g->suspend('a', 'capture');
 		said($session, 'COMMIT');
-		$g->crash('a', $capture);
-		$g->node('a')->stop('immediate');
+		crash_server($g, 'a', $capture);
 		my $writer = session($g, 'b');
 		$writer->start('INSERT INTO t VALUES (2, 2)');
 		$g->sql('b', 'BEGIN; LOCK u; COMMIT');    # returns when a counts as dead
