@@ -179,7 +179,18 @@ cases([qw(a b)],
 			rows_are($g, '(1,one,1) (3,new,)', 'revert_conflict() puts them back');
 		}
 	} [ 'with a key', $ROWS ], [ 'without a key', $ROWS =~ s/PRIMARY KEY//r ],
-		[ 'with vector clocks', "$ROWS; SELECT replp2p.set_conflict_handler('t', 'vector_clock')" ]),
+		map { [ "with the handler $_", "$ROWS; SELECT replp2p.set_conflict_handler('t', '$_')" ] } qw(vector_clock by_column)),
+	'So is an addition to a counter, and a value of its table in a dropped column' => sub {
+		my ($g) = @_;
+
+		$g->ddl(q{CREATE TABLE t (id int PRIMARY KEY, v text, n int NOT NULL); INSERT INTO t VALUES (1, 'one', 0), (2, 'two', 0);
+			SELECT replp2p.set_column_merge('t', 'n', 'counter')});
+		cut_off($g, q{UPDATE t SET n = n + 1; UPDATE t SET n = n + 1; UPDATE t SET v = 'changed' WHERE id = 2}, 'ALTER TABLE t DROP v');
+		is_lost($g, 'column_dropped', 't', 1, '{"n": 2, "v": "changed", "id": 2}', 'a');
+		$g->sql_all('SELECT replp2p.acknowledge_conflicts()');
+		cut_off($g, 'UPDATE t SET n = n + 5 WHERE id = 1', 'TRUNCATE t');
+		is_lost($g, 'table_truncated', 't', 1, '{"n": 7, "id": 1}');
+	},
 	'A row that is later than a TRUNCATE stays, without an alarm' => sub {
 		my ($g) = @_;
 
