@@ -484,7 +484,6 @@ items_apply(RpCommit *commit)
 		rp_commit_change_done(commit);
 	}
 	txn->early = false;
-	rp_applying->change = 0;
 	if (txn->is_migration)
 		rp_lost_rows_after_drops(txn);
 }
