@@ -1,7 +1,7 @@
 /*
  * test_locks.c
  *	  Advisory locks: orders of events and limits that the histories of contrib/sim/locks rarely
- *reach.
+ *	  reach.
  */
 #include <setjmp.h>
 #include <stdarg.h>

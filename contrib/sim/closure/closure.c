@@ -7,8 +7,8 @@
  * This models the rules of src/pg/schema/closure. Node 0 runs a migration, and closes the table of
  * each command first. A rewrite needs a strict closure, and so does the drop of a column after a
  * fill. For all other commands the closure is a precaution. A transaction may also lock a table
- *that it has not closed, and apply cannot write a locked table. If it then blocks apply, a
- *precaution goes on without the late rows. A rewrite fails instead, and is run again.
+ * that it has not closed, and apply cannot write a locked table. If it then blocks apply, a
+ * precaution goes on without the late rows. A rewrite fails instead, and is run again.
  *
  *	  - When a rewrite commits, node 0 has applied all rows that were written in the old form.
  *	  - When the drop of a column commits, no row is on its way that the fill has not seen.

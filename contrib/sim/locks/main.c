@@ -12,7 +12,7 @@
  *		nothing any more. Only a session that needs that apply may still wait.
  *
  * Joins, relays, and waits for the locks of rows and tables are left out: see t/locks and
- *t/core/test_locks.c.
+ * t/core/test_locks.c.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
  *
  * The server has no hook for its locks. So pg_try_advisory_xact_lock(7) becomes
  * replp2p.try_advisory_call(7, the OID of that function, false), in query/replaced_calls.c. The
- *last argument says whether the key comes from the rows of a table.
+ * last argument says whether the key comes from the rows of a table.
  */
 #include "postgres.h"
 

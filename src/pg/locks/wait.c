@@ -14,7 +14,7 @@
  * SELECT id FROM job WHERE NOT done AND pg_try_advisory_xact_lock(id) has its snapshot already. If
  * another node has just finished job 7, the query still sees that job as open. So a try for a row
  * also fails if the former holder is newer than the snapshot. For that query, it still has the
- *lock.
+ * lock.
  */
 #include "postgres.h"
 

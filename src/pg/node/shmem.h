@@ -11,8 +11,8 @@
  *	  RpShared.lock  ->  RpNode.lock  ->  the lock of one subject  ->  RpProgress.lock
  *
  * node/progress/pollers.h, progress.h, leadership.h and node/subjects/lock_state.h each add one
- *rule to this order. All these locks are LWLocks. The extension has no spinlock, because the server
- *panics if a process holds one for long.
+ * rule to this order. All these locks are LWLocks. The extension has no spinlock, because the
+ * server panics if a process holds one for long.
  *
  * A member's slot is its index in RpNode.members, and in the arrays of the subjects. It identifies
  * one (node id, epoch), on this node only, until the group releases that member

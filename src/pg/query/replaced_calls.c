@@ -1,11 +1,11 @@
 /*
  * replaced_calls.c
  *	  Lets the planner call functions of the extension in place of setval(), pg_notify() and the
- *functions for advisory locks.
+ *	  functions for advisory locks.
  *
  * The server has no hook for the arguments of a built-in function. The replacements are in
  * sql/set_sequence.c, sql/notify.c and locks/calls.c. They decide everything when they run, so a
- *cached plan stays valid when a setting or the state of the node changes.
+ * cached plan stays valid when a setting or the state of the node changes.
  *
  * Called by hooks.c.
  */

@@ -4,12 +4,12 @@
  *
  * Relies on: InitProcGlobal() in PostgreSQL's proc.c puts the MaxBackends entries for sessions and
  * workers first and those of prepared transactions last, and gives each one a free list. ProcKill()
- *there disowns the latch of an entry. SetupLockInTable() in PostgreSQL's lock.c links each lock of
- *a process into myProcLocks, and only the process itself writes fpRelId.
+ * there disowns the latch of an entry. SetupLockInTable() in PostgreSQL's lock.c links each lock of
+ * a process into myProcLocks, and only the process itself writes fpRelId.
  *
  * If a server differs: hints name no session, apply does not give way to a client, or a shutdown or
  * a leader that steps down misses a session. A new leader repeats the values of sequences. An
- *advisory lock gets holders on two nodes.
+ * advisory lock gets holders on two nodes.
  *
  * Test: "processes" in t/server/private_state.pl. t/apply/large_transactions_early.pl,
  * t/sequences/leader.pl and t/locks/advisory.pl test the locks.
