@@ -131,7 +131,7 @@ is($g->sql('b', "SELECT count(*) FROM t WHERE node LIKE '%, unread'"), 1, 'what 
 
 update('a', $next);
 update('b', $next);
-finds('a', qr/^WARNING; the extension in this database has release 0\.2\.0, the loaded library has release 0\.3\.0; Run ALTER EXTENSION replp2p UPDATE/,
+finds('a', qr/^WARNING; the extension in this database has release 0\.3\.0, the loaded library has release 0\.4\.0; Run ALTER EXTENSION replp2p UPDATE/,
 	'the extension is to be updated, too');
 sees('c', 'a 1, b 1, c 2', 'a node can use the new version only then');
 $g->sql('a', 'ALTER EXTENSION replp2p UPDATE');
