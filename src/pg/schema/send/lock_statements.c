@@ -113,9 +113,10 @@ keeps_writers_out(const Node *statement, bool is_top_level)
 	if (((const LockStmt *) statement)->mode < ShareLock)
 		return false;
 	/* pg_repack changes no row, and gives up after a timeout that is shorter than a round trip */
-	return !is_top_level ||
-		   (IsTransactionBlock() && !(strcmp(namespace_search_path, REPACK_SEARCH_PATH) == 0 &&
-									  rp_is_repack_schema("repack")));
+	if (strcmp(namespace_search_path, REPACK_SEARCH_PATH) == 0 &&
+		rp_is_repack_schema(RP_REPACK_SCHEMA))
+		return false;
+	return !is_top_level || IsTransactionBlock();
 }
 
 /* Return the replicated tables that the statement will lock, sorted. */
