@@ -148,7 +148,7 @@ sub passwords
 
 append_to_file($lisbon_file, "# mine\nelsewhere:*:*:other:a\\:b\n");
 program_like([ @rotate, '--dry-run' ], 0, qr/set_peer_password.*\$1.*ALTER ROLE replp2p_peer LOGIN PASSWORD '[.]+'/s, 'rotate-password --dry-run');
-$server{oslo}->safe_psql('postgres', 'ALTER ROLE dba NOLOGIN');
+$server{oslo}->safe_psql('postgres', 'SET replp2p.replicate_ddl = off; ALTER ROLE dba NOLOGIN');
 program_like(\@rotate, 2, qr/could not log in to node "oslo".*nothing was changed/s, 'a node that it cannot reach');
 is(passwords(), 'old old old', 'both change nothing');
 program_like([ @rotate, '--force' ], 2, qr/node "oslo".*keep the old password/s, '--force names that node');
@@ -156,7 +156,7 @@ is(passwords(), 'new new old/refused', 'and changes the others');
 # a busy machine can close the link first
 ok($server{lisbon}->poll_query_until('app', "SELECT ($refusals) = 1 OR NOT connected FROM replp2p.stat_links WHERE node_name = 'oslo'"),
 	'health() finds that the link to it is the last one');
-$server{oslo}->safe_psql('postgres', 'ALTER ROLE dba LOGIN');
+$server{oslo}->safe_psql('postgres', 'SET replp2p.replicate_ddl = off; ALTER ROLE dba LOGIN');
 program_like(\@rotate, 0, qr/all nodes have a new password/, 'the next run completes the change');
 is(passwords(), 'new new new', 'each node has the password');
 ok($server{$_}->poll_query_until('app', "SELECT ($refusals) = 0 AND bool_and(connected) FROM replp2p.stat_links"), "$_ finds nothing")

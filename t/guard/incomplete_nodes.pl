@@ -44,8 +44,9 @@ cases([],
 		$g->sql('b', 'SELECT replp2p.rejoin()');
 		$g->eventually('b', 'SELECT count(*) = 1 FROM replp2p.stat_join') or die;
 		like($g->sql_as('hr', 'b', 'CREATE ROLE back'), qr/ERROR: +25006/, 'CREATEROLE makes no local role during a join');
-		like($g->sql_as('boss', 'b', 'ALTER ROLE hr NOLOGIN'), qr/WARNING: .*only on this server/,
-			'a superuser is told that its command is local');
+		like($g->sql_as('boss', 'b', 'ALTER ROLE hr NOLOGIN'), qr/ERROR: .*on only some nodes/, 'a superuser changes no role of the group');
+		like($g->sql_as('boss', 'b', 'ALTER ROLE postgres LOGIN'), qr/WARNING: .*only on this server/,
+			'and is told that other commands are local');
 		$_->quit foreach @sessions;
 		$g->ready('b');
 		is($g->sql('b', 'SELECT count(*) FROM v'), 1, 'an unsent setting of a role lets the join skip no command');

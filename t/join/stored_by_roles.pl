@@ -74,25 +74,25 @@ is(built_for('b', $offset), 'mallory', 'it builds the index with the owner as se
 
 $g->sql('a', q{CREATE DATABASE raw ENCODING 'SQL_ASCII' LOCALE 'C' TEMPLATE template0});
 is($g->sql('a', 'SHOW server_encoding'), 'UTF8', 'not all bytes are valid in the database of the node');
-$g->node('a')->safe_psql('raw', q{SET ROLE nobody; ALTER ROLE nobody SET search_path = E'\xe9'; ALTER ROLE nobody SET work_mem = '5MB'});
+$g->node('a')->safe_psql('raw', q{SET replp2p.replicate_ddl = off; SET ROLE nobody; ALTER ROLE nobody SET search_path = E'\xe9'; ALTER ROLE nobody SET work_mem = '5MB'});
 $g->sql('b', q{CREATE DATABASE raw ENCODING 'SQL_ASCII' LOCALE 'C' TEMPLATE template0});
-$g->node('b')->safe_psql('raw', q{ALTER ROLE mallory SET search_path = E'\xe8'});
+$g->node('b')->safe_psql('raw', q{SET replp2p.replicate_ddl = off; ALTER ROLE mallory SET search_path = E'\xe8'});
 is(join_again(sub { }), '', 'a setting that is invalid in this encoding stops no join');
 is($g->sql('b', q{SELECT rolconfig FROM pg_roles WHERE rolname = 'nobody'}), '{work_mem=5MB}', 'only that setting is left out');
 like(slurp_file($g->node('a')->logfile), qr/WARNING: .* a setting of role "nobody"/, 'the sponsor names the role');
 
-$g->node('a')->safe_psql('raw', qq{CREATE ROLE "\xe9" ROLE nobody});
+$g->node('a')->safe_psql('raw', qq{SET replp2p.replicate_ddl = off; CREATE ROLE "\xe9" ROLE nobody});
 is( join_again(
 		sub { },
 		sub {
 			ok($g->eventually('b', q{SELECT last_error ~ 'role with OID \d+ must be renamed' FROM replp2p.stat_join}),
 				'an invalid name is an error that says what to do');
-			$g->node('a')->safe_psql('raw', qq{ALTER ROLE "\xe9" RENAME TO e});
+			$g->node('a')->safe_psql('raw', qq{SET replp2p.replicate_ddl = off; ALTER ROLE "\xe9" RENAME TO e});
 		}),
 	'',
 	'the join continues when the role has a valid name');
-$g->node('a')->safe_psql('raw', 'ALTER ROLE nobody RESET search_path');
-$g->node('b')->safe_psql('raw', 'ALTER ROLE mallory RESET search_path');
+$g->node('a')->safe_psql('raw', 'SET replp2p.replicate_ddl = off; ALTER ROLE nobody RESET search_path');
+$g->node('b')->safe_psql('raw', 'SET replp2p.replicate_ddl = off; ALTER ROLE mallory RESET search_path');
 
 #
 # Passwords

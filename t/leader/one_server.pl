@@ -16,14 +16,13 @@ sub on { return [ @_[ 1 .. $#_ ], '-d', $g->node($_[0])->connstr('postgres') ] }
 
 $g->ddl('CREATE ROLE shared');
 $g->ddl_alone('b', 'CREATE ROLE only_here');
-is(messages(q{ALTER ROLE postgres PASSWORD 'old'}), '', 'without a leader, there is no warning');
+is(messages('ALTER ROLE postgres RESET work_mem'), '', 'without a leader, there is no warning');
 leader_set($g, 'b');
 foreach my $case (
 	[ 'CREATE DATABASE other', 'a group of its own' ],
 	(map { [ $_, 'each node' ] } 'ALTER DATABASE other OWNER TO shared', 'ALTER DATABASE other SET work_mem = 5000',
 		'REVOKE CONNECT ON DATABASE other FROM PUBLIC', 'ALTER DATABASE postgres CONNECTION LIMIT -1',
 		'ALTER DATABASE other RENAME TO renamed', 'DROP DATABASE renamed'),
-	[ q{ALTER ROLE postgres PASSWORD 'new'}, $SETTING ],
 	[ q{ALTER ROLE CURRENT_USER RESET work_mem}, 'each node' ],
 	[ 'ALTER ROLE only_here LOGIN', 'replp2p.adopted = on' ],
 	[ 'ALTER ROLE only_here RENAME TO still_here', 'each node' ])

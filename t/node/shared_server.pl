@@ -26,6 +26,7 @@ cases([],
 			CREATE ROLE ann LOGIN;
 			CREATE ROLE bob;
 			CREATE ROLE club;
+			CREATE ROLE guest;
 			GRANT club TO ann WITH ADMIN OPTION;
 			GRANT SELECT ON t TO ann, bob, club;
 			SQL
@@ -57,7 +58,7 @@ cases([],
 		$g->eventually('a', q{SELECT count(*) = 2 FROM pg_db_role_setting WHERE setrole::regrole::text IN ('bob', 'club')})
 		  or die 'the roles are not adopted';
 		is(elsewhere("SET ROLE ann; $_"), '', "accepted in another database: $_")
-		  foreach 'GRANT club TO bob', 'CREATE DOMAIN pg_temp.text AS varchar(2)',
+		  foreach 'GRANT club TO guest', 'CREATE DOMAIN pg_temp.text AS varchar(2)',
 		  q{DO $$BEGIN EXECUTE format('ALTER ROLE ann IN DATABASE other SET search_path = %s x', repeat('x,', 30000)); END$$};
 		like(elsewhere(<<~'SQL'), qr/Output: setval/, 'a function that calls setval() is inlined there');
 			CREATE SEQUENCE s; CREATE FUNCTION restart() RETURNS bigint RETURN setval('s', 1); EXPLAIN VERBOSE SELECT restart();

@@ -149,9 +149,7 @@ cases([],
 		my $g = Replp2p->group([qw(a b)]);
 
 		$g->ddl('CREATE ROLE eve LOGIN');
-		# a command in another database is not sent
-		$g->node('b')->safe_psql('template1', 'ALTER ROLE eve SET seed = 0.5; ALTER ROLE eve SET work_mem = 100',
-			extra_params => [qw(-U eve)]);
+		$g->ddl_alone('b', 'ALTER ROLE eve SET seed = 0.5; ALTER ROLE eve SET work_mem = 100');
 		$g->node('b')->stop;
 		$g->sql('a', q{SELECT replp2p.evict_node('b')});
 		$g->node('b')->start;

@@ -1,6 +1,6 @@
 # A command brings along the roles that it needs, or its origin refuses it. No other node stops.
 #
-# The roles are created in another database, where no hook sees them.
+# The roles are created in another database, from which no command is sent.
 use strict;
 use warnings;
 use Replp2p;

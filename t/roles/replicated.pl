@@ -128,7 +128,7 @@ everywhere('a', q{CREATE FUNCTION most(int) RETURNS text IMMUTABLE RETURN curren
 is(sql('b', 'SELECT most FROM limited'), 5, 'apply sees them');
 everywhere('a', 'DROP TABLE limited; ALTER DATABASE postgres RESET ALL');
 is(sql('b', $settings), 'temp_tablespaces=pg_default', "RESET ALL keeps what describes another node");
-like(($server{b}->psql('postgres', 'ALTER DATABASE shop RESET ALL'))[2], qr/WARNING: .*not replicated/, 'in another database, the command warns');
+sql('b', 'ALTER DATABASE shop RESET temp_tablespaces');
 
 #
 # Roles that do not belong to the group.

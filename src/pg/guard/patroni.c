@@ -14,12 +14,12 @@
 #include "tcop/tcopprot.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
-#include "utils/guc.h"
 
 #include "guard/patroni.h"
 #include "node/names.h"
 #include "node/status/faults.h"
 #include "server/compat_slots.h"
+#include "support/patroni_client.h"
 
 void
 rp_patroni_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
@@ -27,7 +27,7 @@ rp_patroni_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_
 	ListCell *cell;
 
 	if (access != OAT_FUNCTION_EXECUTE || object_id != F_PG_DROP_REPLICATION_SLOT ||
-		debug_query_string == NULL || strstr(application_name, "Patroni") == NULL)
+		debug_query_string == NULL || !rp_client_is_patroni())
 		return;
 	foreach(cell, rp_slot_databases())
 	{

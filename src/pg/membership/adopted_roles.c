@@ -50,10 +50,10 @@ rp_role_is_adopted(Oid role)
 							  args, lengthof(args)) > 0;
 }
 
-RpAdoption
-rp_role_adoption(Oid role)
+/* Return what a value of the setting means. It may be NULL. */
+static RpAdoption
+adoption_parse(const char *setting)
 {
-	const char *setting = rp_role_setting_get(role, RP_ADOPTED_SETTING);
 	bool is_on;
 
 	if (setting == NULL)
@@ -61,6 +61,12 @@ rp_role_adoption(Oid role)
 	if (parse_bool(setting, &is_on))
 		return is_on ? RP_ADOPTION_ON : RP_ADOPTION_OFF;
 	return pg_strcasecmp(setting, "group") == 0 ? RP_ADOPTION_GROUP : RP_ADOPTION_DROPPED;
+}
+
+RpAdoption
+rp_role_adoption(Oid role)
+{
+	return adoption_parse(rp_role_setting_get(role, RP_ADOPTED_SETTING));
 }
 
 bool
@@ -81,14 +87,13 @@ rp_role_is_for_peers(Oid role)
 							  lengthof(args)) > 0;
 }
 
-/* Return whether the role is marked as adopted for a node, which may be another database. */
-static bool
-role_is_marked(const RpNode *node, Oid role)
+bool
+rp_role_is_marked(Oid database, Oid role)
 {
-	RpArg args[] = {rp_arg_oid(role), rp_arg_oid(node->dboid)};
+	RpAdoption adoption = adoption_parse(setting_get(database, role, RP_ADOPTED_SETTING));
 
-	return rp_catalog_execute("SELECT FROM replp2p._marked_roles($2) WHERE role = $1",
-							  SPI_OK_SELECT, args, lengthof(args)) > 0;
+	return role >= FirstNormalObjectId &&
+		   (adoption == RP_ADOPTION_ON || adoption == RP_ADOPTION_GROUP);
 }
 
 bool
@@ -98,7 +103,7 @@ rp_role_is_adopted_beside(RpNode *node, Oid role)
 
 	foreach(cell, rp_nodes_beside(node))
 	{
-		if (role_is_marked(lfirst(cell), role))
+		if (rp_role_is_marked(((RpNode *) lfirst(cell))->dboid, role))
 			return true;
 	}
 	return false;

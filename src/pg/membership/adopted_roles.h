@@ -35,6 +35,8 @@ bool rp_role_can_be_adopted(Oid role);
  * alter it. Call all functions of this header in a transaction.
  */
 bool rp_role_is_adopted(Oid role);
+/* Return whether a database has marked the role as adopted. This needs no extension here. */
+bool rp_role_is_marked(Oid database, Oid role);
 /* Return whether the role is one for peers: see replp2p._is_peer_role(). */
 bool rp_role_is_for_peers(Oid role);
 /*

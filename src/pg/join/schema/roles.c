@@ -497,8 +497,10 @@ former_roles_check(RpJoin *join, const RpJoinRows *rows)
 					errmsg("role \"%s\" of this server may be a former role of the group",
 						   (char *) lfirst(cell)),
 					errdetail("The group has dropped or renamed a role of this name."),
-					errhint("Rename the role here, and run ALTER ROLE ... NOLOGIN for it. The join "
-							"then continues, and creates the present role."));
+					errhint(
+						"Run SET replp2p.replicate_ddl = off here, rename the role, and run ALTER "
+						"ROLE ... NOLOGIN for it. The join then continues, and creates the "
+						"present role."));
 	}
 }
 

@@ -32,6 +32,7 @@
 #include "node/identity.h"
 #include "node/progress/contacts.h"
 #include "query/catalog.h"
+#include "schema/roles/all_nodes.h"
 #include "schema/roles/ask_members.h"
 #include "support/settings.h"
 
@@ -321,7 +322,7 @@ own_answer(RpNode *node, const char *name)
 	static const char role_sql[] =
 		"SELECT a.oid IN (SELECT role FROM replp2p._adopted_roles()), "
 		"rolsuper, " RP_PRIVILEGE_LEVEL_OF(
-			"a.oid") " FROM pg_authid a WHERE rolname = $1 AND a.oid NOT IN (SELECT "
+			"a.oid") ", a.oid FROM pg_authid a WHERE rolname = $1 AND a.oid NOT IN (SELECT "
 					 "replp2p._dropped_roles())";
 	RpRoleAnswer *answer = palloc0_object(RpRoleAnswer);
 	RpArg arg = rp_arg_name(name);
@@ -341,6 +342,8 @@ own_answer(RpNode *node, const char *name)
 		answer->flags |= RP_ROLE_EXISTS | (DatumGetBool(rp_column(0, 1)) ? RP_ROLE_ADOPTED : 0) |
 						 (DatumGetBool(rp_column(0, 2)) ? RP_ROLE_SUPERUSER : 0);
 		answer->privilege_level = (RpPrivilegeLevel) DatumGetInt32(rp_column(0, 3));
+		if (rp_role_is_shared(node, DatumGetObjectId(rp_column(0, 4))))
+			answer->flags |= RP_ROLE_SHARED;
 	}
 	rp_catalog_close(&catalog);
 	return answer;

@@ -21,6 +21,7 @@
 #define RP_ROLE_ADOPTED 0x08
 #define RP_ROLE_SUPERUSER 0x10
 #define RP_ROLE_LEADS_ON 0x20 /* OWN_ROLE: it has a link to a member that is not asked yet */
+#define RP_ROLE_SHARED 0x40   /* a second group on its server has the role: all_nodes.c */
 
 /* The answer of one member. */
 typedef struct RpRoleAnswer

@@ -50,6 +50,32 @@ rp_command_roles(Node *statement)
 	}
 }
 
+List *
+rp_command_changed_roles(Node *statement)
+{
+	List *roles = IsA(statement, GrantRoleStmt) ? ((GrantRoleStmt *) statement)->grantee_roles
+												: rp_command_roles(statement);
+	List *changed = NIL;
+	ListCell *cell;
+
+	foreach(cell, IsA(statement, CreateRoleStmt) ? ((CreateRoleStmt *) statement)->options : NIL)
+	{
+		const DefElem *option = lfirst(cell);
+
+		if (strcmp(option->defname, "addroleto") == 0)
+			roles = list_difference_ptr(roles, (List *) option->arg);
+	}
+	foreach(cell, roles)
+	{
+		const RoleSpec *spec = lfirst(cell);
+		Oid role = spec->roletype == ROLESPEC_PUBLIC ? InvalidOid : get_rolespec_oid(spec, true);
+
+		if (OidIsValid(role))
+			changed = lappend_oid(changed, role);
+	}
+	return changed;
+}
+
 char *
 rp_command_new_role_name(Node *statement)
 {

@@ -15,6 +15,12 @@
  */
 List *rp_command_roles(Node *statement);
 
+/*
+ * Return the OIDs of those of them that the command changes. GRANT staff TO ann changes the rights
+ * of ann, and not those of staff.
+ */
+List *rp_command_changed_roles(Node *statement);
+
 /* Return the name that CREATE ROLE or ALTER ROLE ... RENAME gives to a role; otherwise NULL. */
 char *rp_command_new_role_name(Node *statement);
 

@@ -11,7 +11,6 @@
  */
 #include "postgres.h"
 
-#include "catalog/pg_authid.h"
 #include "catalog/pg_database.h"
 #include "commands/dbcommands.h"
 #include "miscadmin.h"
@@ -22,7 +21,6 @@
 #include "node/progress/leadership.h"
 #include "node/workers/worker.h"
 #include "schema/roles/one_server.h"
-#include "schema/roles/password.h"
 #include "support/settings.h"
 
 #define DETAIL "Clients do not find the change after another node has become the leader."
@@ -101,16 +99,9 @@ alters_role(const Node *statement)
 
 /* Return how a command for a role that is not adopted can change all nodes. */
 static const char *
-role_hint(Node *statement, const char *name)
+role_hint(const char *name)
 {
-	Oid role = get_role_oid(name, false);
-
-	if (rp_password_is_of_first_superuser(statement))
-		return HINT
-			" Or turn on replp2p.replicate_superuser_password on all nodes, and run it again.";
-	if (role == BOOTSTRAP_SUPERUSERID && rp_replicate_superuser_password)
-		return HINT " Only a command that sets nothing but the password is replicated.";
-	if (rp_role_can_be_adopted(role))
+	if (rp_role_can_be_adopted(get_role_oid(name, false)))
 		return psprintf(HINT " To replicate later commands, run this on each node: %s",
 						rp_role_adoption_command(name));
 	return HINT;
@@ -126,6 +117,6 @@ rp_one_server_role_warn(Node *statement, const char *role)
 		errmsg("ALTER ROLE changes only this server, because role \"%s\" does not belong to the "
 			   "group",
 			   role),
-		errdetail(DETAIL), errhint("%s", role_hint(statement, role)));
+		errdetail(DETAIL), errhint("%s", role_hint(role)));
 	return true;
 }

@@ -135,12 +135,19 @@ rp_password_put(Node *statement, const char *verifier)
 }
 
 bool
-rp_password_is_of_first_superuser(Node *statement)
+rp_password_is_set_for_first_superuser(Node *statement)
 {
 	const AlterRoleStmt *alter = (AlterRoleStmt *) statement;
 	const DefElem *next;
 
-	return IsA(alter, AlterRoleStmt) && list_length(alter->options) == 1 &&
-		   option_find(statement, &next) != NULL && alter->role->roletype != ROLESPEC_PUBLIC &&
+	return IsA(alter, AlterRoleStmt) && option_find(statement, &next) != NULL &&
+		   alter->role->roletype != ROLESPEC_PUBLIC &&
 		   get_rolespec_oid(alter->role, true) == BOOTSTRAP_SUPERUSERID;
+}
+
+bool
+rp_password_is_of_first_superuser(Node *statement)
+{
+	return rp_password_is_set_for_first_superuser(statement) &&
+		   list_length(((AlterRoleStmt *) statement)->options) == 1;
 }

@@ -25,7 +25,9 @@ const char *rp_password_take(Node *statement, char **text, int location);
  */
 void rp_password_put(Node *statement, const char *verifier);
 
-/* Return whether a command only sets the password of the superuser that initdb has created. */
+/* Return whether a command sets the password of the superuser that initdb has created. */
+bool rp_password_is_set_for_first_superuser(Node *statement);
+/* Return whether a command does that, and nothing else. */
 bool rp_password_is_of_first_superuser(Node *statement);
 
 #endif /* RP_SCHEMA_ROLES_PASSWORD_H */

@@ -12,6 +12,7 @@
  *
  * password.c keeps passwords out of the commands. The first superuser is never adopted, but an
  * operator can let its password count as the group's (replp2p.replicate_superuser_password).
+ * all_nodes.c refuses the commands that other nodes need and would not get.
  *
  * Called by publish.c for commands of this node, and by run/ for commands of other
  * nodes.
@@ -193,24 +194,17 @@ describes_node(Node *statement)
 		   rp_setting_describes_node(linitial_node(VariableSetStmt, settings)->name);
 }
 
-void
-rp_roles_warn_elsewhere(Node *statement)
+bool
+rp_roles_concern_database(Node *statement, Oid database)
 {
 	ListCell *cell;
 
-	foreach(cell, database_names(statement))
+	foreach(cell, describes_node(statement) ? NIL : database_names(statement))
 	{
-		const char *name = *(char **) lfirst(cell);
-		RpNode *node = rp_node_find(get_database_oid(name, true));
-
-		if (node != NULL && node->dboid != MyDatabaseId && rp_node_status(node) == RP_NODE_ACTIVE &&
-			!describes_node(statement) && !rp_roles_are_switched_off(statement))
-			ereport(
-				WARNING,
-				errmsg("this command is not replicated, because it runs outside of database \"%s\"",
-					   name),
-				errhint("To change all nodes, connect to that database, and run it again."));
+		if (get_database_oid(*(char **) lfirst(cell), true) == database)
+			return true;
 	}
+	return false;
 }
 
 /* Note whether the command is about the database of the group, or stays on this server. */

@@ -22,8 +22,8 @@ void rp_roles_touch(RpTouched *touched, Node *statement, bool on_request);
 /* Return whether replp2p.replicate_roles keeps this node from sending or applying a command. */
 bool rp_roles_are_switched_off(const Node *statement);
 
-/* Warn a client whose command has changed the database of a node from another database. */
-void rp_roles_warn_elsewhere(Node *statement);
+/* Return whether a command names a database, and changes what is equal on all nodes of a group. */
+bool rp_roles_concern_database(Node *statement, Oid database);
 
 /* Return whether a client's command is for another database, or for a role of this server only. */
 bool rp_roles_are_local(Node *statement);

@@ -28,6 +28,7 @@
 
 #include "membership/adopted_roles.h"
 #include "query/catalog.h"
+#include "schema/roles/all_nodes.h"
 #include "schema/roles/ask_members.h"
 #include "schema/roles/identities.h"
 #include "schema/roles/named_roles.h"
@@ -71,6 +72,7 @@ static bool need_decide(const Need *need, Decision *decision);
 static bool is_shared_superuser(const Need *need);
 static bool is_of_group(const Need *need);
 static void unrelated_check(const Need *need);
+static void sharing_check(const Need *need);
 static void suitable_check(const Need *need, bool is_brought);
 static void suitable_remember(const Need *need);
 static List *parents_of(Oid role);
@@ -120,6 +122,9 @@ decision_make(const RpOutgoing *command)
 		list_difference_ptr(rp_command_named_roles(statement), losing != NULL ? *losing : NIL);
 	List *delegated = rp_roles_existing(rp_command_delegated_roles(statement), command->role);
 	List *altered = rp_roles_existing(rp_command_roles(statement), InvalidOid);
+	List *changed = !command->is_requested && rp_roles_concern_server(statement)
+						? rp_command_changed_roles(statement)
+						: NIL;
 	List *roles = rp_roles_existing(named, command->role);
 	const char *new_name = rp_command_new_role_name(statement);
 	RpRoleLinks *links = rp_role_links_make(command->node);
@@ -147,6 +152,8 @@ decision_make(const RpOutgoing *command)
 			roles = list_concat(roles, parents);
 			altered = list_concat(altered, parents);
 		}
+		if (list_member_oid(changed, role))
+			sharing_check(&need);
 	}
 	/* rp_new_role_check() would have to connect again */
 	if (is_connected && new_name != NULL)
@@ -260,6 +267,21 @@ unrelated_check(const Need *need)
 						"SET " RP_ADOPTED_SETTING " = on;",
 						rp_role_adoption_command(need->name), quote_identifier(need->name),
 						quote_identifier(answer->database)));
+	}
+}
+
+/* ERROR if a member would change a role that a second group on its server has, too. */
+static void
+sharing_check(const Need *need)
+{
+	ListCell *cell;
+
+	foreach(cell, need->answers)
+	{
+		const RpRoleAnswer *answer = lfirst(cell);
+
+		if (says(answer, RP_ROLE_REPLICATES) && says(answer, RP_ROLE_SHARED))
+			rp_shared_role_refuse(need->name, answer->member_name);
 	}
 }
 

@@ -45,6 +45,7 @@ typedef struct RpOutgoing
 	CommandId before;     /* the transaction's command id when it began */
 	RpTouched touched;
 	Datum bindings;        /* from rp_bindings_find() */
+	bool is_requested;     /* by replp2p.replicate_ddl() */
 	bool is_no_op;         /* IF EXISTS or IF NOT EXISTS will make it do nothing: if_exists.c */
 	bool published;        /* it was sent, or was found not to need that */
 	TransactionId sent_in; /* the subtransaction of an inner command that has sent it, if any */

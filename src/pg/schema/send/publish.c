@@ -79,6 +79,7 @@
 #include "schema/late_rows/relax.h"
 #include "schema/late_rows/rewrite.h"
 #include "schema/late_rows/table_changes.h"
+#include "schema/roles/all_nodes.h"
 #include "schema/roles/dropped_roles.h"
 #include "schema/roles/identities.h"
 #include "schema/roles/named_roles.h"
@@ -151,6 +152,8 @@ rp_publish_utility(RpUtilityCall *call)
 		rp_publish_is_on())
 		rp_refuse_explained(rp_command_explained(statement));
 	class = rp_statement_classify(call, send_all);
+	if (class.route != RP_ROUTE_IGNORE && !send_all)
+		rp_all_nodes_require(statement, class.route == RP_ROUTE_PUBLISH ? class.node : NULL);
 	if (class.precedes_group)
 		rp_early_command_note();
 	switch (class.route)
@@ -176,7 +179,6 @@ rp_publish_utility(RpUtilityCall *call)
 			statement_publish(call, class.node);
 			break;
 	}
-	rp_roles_warn_elsewhere(statement);
 	if (class.precedes_group) /* CONCURRENTLY ends in another transaction */
 		rp_early_command_note();
 }
@@ -197,7 +199,7 @@ cluster_publish(const RpUtilityCall *call, RpNode *node)
 static void
 statement_publish(RpUtilityCall *call, RpNode *node)
 {
-	RpOutgoing command = {.node = node};
+	RpOutgoing command = {.node = node, .is_requested = send_all};
 	RpTouched *watched;
 	Node *statement = call->planned->utilityStmt;
 	const List *volatile unbuilt = NIL;
