@@ -2,7 +2,7 @@
  * call.c
  *	  A connection to a partner, on which the feed worker calls replp2p.feed() without blocking.
  *
- *	  CLOSED -> RESOLVING -> CONNECTING -> WAITING <-> IDLE
+ *	  CLOSED -> CONNECTING -> WAITING <-> IDLE
  *
  * A frozen member of the partner must not keep this group from asking the next one. So a reply has
  * a timeout, which each arriving byte renews. But nothing tells a frozen member from one that works
@@ -11,14 +11,12 @@
 #include "postgres.h"
 
 #include "catalog/pg_type_d.h"
-#include "storage/fd.h"
 #include "storage/latch.h"
-#include "utils/memutils.h"
 
 #include "feeds/call.h"
 #include "feeds/wire.h"
+#include "link/connect.h"
 #include "support/monotonic.h"
-#include "support/settings.h"
 
 #define MIN_TIMEOUT_MS 10000
 #define MAX_TIMEOUT_MS (3600 * 1000)
@@ -26,17 +24,13 @@
 static void
 deadline_renew(RpFeedCall *call)
 {
-	int64 ms = call->phase == RP_CALL_WAITING ? Max(call->timeout_ms, MIN_TIMEOUT_MS)
-											  : rp_connect_timeout_s * INT64CONST(1000);
-
-	call->deadline_us = rp_monotonic_us() + ms * 1000;
+	call->deadline_us =
+		rp_monotonic_us() + Max(call->timeout_ms, MIN_TIMEOUT_MS) * INT64CONST(1000);
 }
 
 void
 rp_feed_call_close(RpFeedCall *call)
 {
-	if (call->resolve != NULL)
-		rp_resolve_free(call->resolve);
 	rp_transport_close(&call->transport);
 	*call = (RpFeedCall) {.host = call->host, .timeout_ms = call->timeout_ms};
 }
@@ -78,49 +72,23 @@ message_send(RpFeedCall *call, char **error)
 }
 
 static RpCallResult
-resolve_continue(RpFeedCall *call, const char *dsn, char **error)
+connect_continue(RpFeedCall *call, const char *dsn, bool is_ready, char **error)
 {
-	char *problem = NULL;
-	RpResolveStatus status;
+	RpConnectTarget target = {dsn, "replp2p feed", call->host, PQERRORS_TERSE};
+	char *problem;
 
-	if (call->resolve == NULL)
-	{
-		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
-
-		call->resolve = rp_resolve_start(dsn, &problem);
-		MemoryContextSwitchTo(old);
-	}
-	call->phase = RP_CALL_RESOLVING;
-	status = call->resolve != NULL ? rp_resolve_poll(call->resolve, &problem) : RP_RESOLVE_FAILED;
-	if (status == RP_RESOLVE_PENDING)
-		return RP_CALL_PENDING;
-	if (status == RP_RESOLVE_FAILED)
-		return call_fail(call, RP_CALL_FAILED, problem, error);
-	if (!(call->transport.has_fd = AcquireExternalFD()))
-		return call_fail(call, RP_CALL_FAILED, "too many files are open", error);
-	if (!rp_transport_connect(&call->transport, call->resolve, call->host, "replp2p feed"))
-		return call_fail(call, RP_CALL_FAILED, NULL, error);
-	(void) PQsetErrorVerbosity(call->transport.conn, PQERRORS_TERSE);
 	call->phase = RP_CALL_CONNECTING;
-	call->wants_write = true;
-	deadline_renew(call);
-	return RP_CALL_PENDING;
-}
-
-static RpCallResult
-connect_continue(RpFeedCall *call, char **error)
-{
-	PostgresPollingStatusType status;
-
-	if (rp_transport_is_flooded(&call->transport, false))
+	if (is_ready && rp_transport_is_flooded(&call->transport, false))
 		return call_fail(call, RP_CALL_FAILED, "the server sends too much", error);
-	status = PQconnectPoll(call->transport.conn);
-	if (status == PGRES_POLLING_OK)
-		return message_send(call, error);
-	if (status == PGRES_POLLING_FAILED)
-		return call_fail(call, RP_CALL_FAILED, NULL, error);
-	call->wants_write = status == PGRES_POLLING_WRITING;
-	deadline_renew(call);
+	switch (rp_connect_step(&call->transport, &target, is_ready, &problem))
+	{
+		case RP_CONNECT_DONE:
+			return message_send(call, error);
+		case RP_CONNECT_FAILED:
+			return call_fail(call, RP_CALL_FAILED, problem, error);
+		case RP_CONNECT_PENDING:
+			break;
+	}
 	return RP_CALL_PENDING;
 }
 
@@ -164,13 +132,8 @@ rp_feed_call_continue(RpFeedCall *call, const char *dsn, bool is_ready, P2pBlock
 	switch (call->phase)
 	{
 		case RP_CALL_CLOSED:
-		case RP_CALL_RESOLVING:
-			return resolve_continue(call, dsn, error);
 		case RP_CALL_CONNECTING:
-			if (is_ready)
-				return connect_continue(call, error);
-			return is_late ? call_fail(call, RP_CALL_FAILED, "timeout while connecting", error)
-						   : RP_CALL_PENDING;
+			return connect_continue(call, dsn, is_ready, error);
 		case RP_CALL_IDLE:
 			return message_send(call, error);
 		case RP_CALL_WAITING:
@@ -188,7 +151,7 @@ uint32
 rp_feed_call_events(const RpFeedCall *call)
 {
 	if (call->phase == RP_CALL_CONNECTING)
-		return call->wants_write ? WL_SOCKET_WRITEABLE : WL_SOCKET_READABLE;
+		return rp_connect_events(&call->transport);
 	if (call->phase != RP_CALL_WAITING)
 		return 0;
 	return WL_SOCKET_READABLE | (call->transport.flushing ? WL_SOCKET_WRITEABLE : 0);
@@ -197,7 +160,7 @@ rp_feed_call_events(const RpFeedCall *call)
 int64
 rp_feed_call_due_us(const RpFeedCall *call)
 {
-	if (call->phase == RP_CALL_RESOLVING)
-		return rp_monotonic_us() + RP_RESOLVE_POLL_MS * 1000;
+	if (call->phase == RP_CALL_CONNECTING)
+		return rp_connect_due_us(&call->transport);
 	return rp_feed_call_events(call) != 0 ? call->deadline_us : 0;
 }

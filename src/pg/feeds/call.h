@@ -14,7 +14,6 @@
 typedef enum RpCallPhase
 {
 	RP_CALL_CLOSED = 0,
-	RP_CALL_RESOLVING,
 	RP_CALL_CONNECTING,
 	RP_CALL_WAITING, /* for the reply */
 	RP_CALL_IDLE
@@ -27,9 +26,7 @@ typedef struct RpFeedCall
 	int host;       /* the address that the next connection tries first; any number */
 	int timeout_ms; /* for a reply; it doubles each time that it was too short */
 	int64 deadline_us;
-	bool wants_write; /* while CONNECTING */
 	P2pBlock message; /* that is not sent yet */
-	RpResolve *resolve;
 	RpTransport transport;
 } RpFeedCall;
 

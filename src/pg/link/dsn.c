@@ -24,13 +24,12 @@
 #include "p2p_buf.h"
 #include "p2p_crypto.h"
 
+#include "link/connect.h"
 #include "link/dsn.h"
-#include "link/host_names.h"
 #include "node/status/protocol.h"
 #include "server/compat_version.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
-#include "support/wait.h"
 
 #define FINGERPRINT_SIZE 16 /* bytes; the text has twice as many hex digits */
 #define APPLICATION_NAME "replp2p preflight"
@@ -85,29 +84,6 @@ rp_dsn_inspect(const char *dsn, RpDsnProbe *probe)
 	probe->fault = rp_dsn_check(dsn, probe->detail);
 }
 
-/* Wait until the connection's socket is ready; return false on a timeout. */
-static bool
-socket_wait(PGconn *conn, int events, int64 until_us)
-{
-	long left_ms;
-
-	while ((left_ms = (until_us - rp_monotonic_us()) / 1000) > 0)
-	{
-		int rc =
-			WaitLatchOrSocket(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH | events,
-							  PQsocket(conn), left_ms, rp_wait_event(RP_WAIT_PEER));
-
-		if (rc & WL_LATCH_SET)
-		{
-			ResetLatch(MyLatch);
-			CHECK_FOR_INTERRUPTS();
-		}
-		if (rc & events)
-			return true;
-	}
-	return false;
-}
-
 /* Return the monotonic time at which a step that starts now times out. */
 static int64
 step_deadline(void)
@@ -115,103 +91,22 @@ step_deadline(void)
 	return rp_monotonic_us() + rp_connect_timeout_s * INT64CONST(1000000);
 }
 
-bool
-rp_dsn_connect_finish(PGconn *conn, int timeout_s)
-{
-	PostgresPollingStatusType want = PGRES_POLLING_WRITING;
-
-	while (want == PGRES_POLLING_READING || want == PGRES_POLLING_WRITING)
-	{
-		int events = want == PGRES_POLLING_READING ? WL_SOCKET_READABLE : WL_SOCKET_WRITEABLE;
-
-		if (PQstatus(conn) == CONNECTION_BAD)
-			return true;
-		if (!socket_wait(conn, events, rp_monotonic_us() + timeout_s * INT64CONST(1000000)))
-			return false;
-		want = PQconnectPoll(conn);
-	}
-	return true;
-}
-
-/* Wait until the host names are looked up; return false and *error if that fails. */
-static bool
-resolve_finish(RpResolve *resolve, char **error)
-{
-	RpResolveStatus status;
-
-	while ((status = rp_resolve_poll(resolve, error)) == RP_RESOLVE_PENDING)
-		rp_pause(RP_RESOLVE_POLL_MS, RP_WAIT_PEER);
-	return status == RP_RESOLVE_DONE;
-}
-
-/* Start an ordinary connection; return NULL and *error on failure. */
-static PGconn *
-connect_start(const char *dsn, char **error)
-{
-	RpResolve *resolve = rp_resolve_start(dsn, error);
-	PGconn *volatile conn = NULL;
-	const char **keywords;
-	const char **values;
-
-	if (resolve == NULL)
-		return NULL;
-	PG_TRY();
-	{
-		if (resolve_finish(resolve, error))
-		{
-			rp_resolve_parameters(resolve, 0, APPLICATION_NAME, &keywords, &values);
-			if (!AcquireExternalFD())
-				*error = pstrdup("too many files are open");
-			else if ((conn = PQconnectStartParams(keywords, values, 0)) == NULL)
-			{
-				ReleaseExternalFD();
-				*error = pstrdup("out of memory");
-			}
-		}
-	}
-	PG_FINALLY();
-	{
-		rp_resolve_free(resolve);
-	}
-	PG_END_TRY();
-	return conn;
-}
-
 /* Open an ordinary connection; return NULL on failure, and note the fault. */
 static PGconn *
 connect_by(const char *dsn, RpDsnProbe *probe)
 {
-	char *error = NULL;
-	PGconn *conn = connect_start(dsn, &error);
-	volatile bool in_time = false;
+	RpConnectTarget target = {dsn, APPLICATION_NAME, .verbosity = PQERRORS_DEFAULT};
+	RpTransport transport = {0};
+	char *error;
 
-	if (conn == NULL)
-	{
+	if (!rp_connect(&transport, &target, &error))
 		probe_fault(probe, RP_DSN_UNREACHABLE, error);
-		return NULL;
-	}
-	PG_TRY();
-	{
-		in_time = rp_dsn_connect_finish(conn, rp_connect_timeout_s);
-	}
-	PG_CATCH();
-	{
-		rp_dsn_disconnect(conn);
-		PG_RE_THROW();
-	}
-	PG_END_TRY();
-
-	if (!in_time)
-		probe_fault(probe, RP_DSN_UNREACHABLE,
-					psprintf("no answer within %d s (replp2p.connect_timeout)",
-							 rp_connect_timeout_s));
-	else if (PQstatus(conn) != CONNECTION_OK)
-		probe_fault(probe, RP_DSN_UNREACHABLE, PQerrorMessage(conn));
-	else if (rp_dsn_is_superuser(conn))
-		probe_fault(probe, RP_DSN_SUPERUSER, psprintf("The role is \"%s\".", PQuser(conn)));
+	else if (rp_dsn_is_superuser(transport.conn))
+		probe_fault(probe, RP_DSN_SUPERUSER,
+					psprintf("The role is \"%s\".", PQuser(transport.conn)));
 	else
-		return conn;
-	rp_dsn_disconnect(conn);
+		return transport.conn;
+	rp_transport_close(&transport);
 	return NULL;
 }
 
@@ -231,25 +126,14 @@ rp_dsn_connect(const char *dsn, char **error)
 bool
 rp_dsn_refuses_password(const char *dsn)
 {
+	RpConnectTarget target = {dsn, APPLICATION_NAME, .verbosity = PQERRORS_VERBOSE};
+	RpTransport transport = {0};
 	char *error;
-	PGconn *conn = connect_start(dsn, &error);
-	volatile bool refuses = false;
+	bool refuses =
+		!rp_connect(&transport, &target, &error) && (PQconnectionNeedsPassword(transport.conn) ||
+													 strstr(error, RP_WRONG_PASSWORD_TEXT) != NULL);
 
-	if (conn == NULL)
-		return false;
-	(void) PQsetErrorVerbosity(conn, PQERRORS_VERBOSE);
-	PG_TRY();
-	{
-		refuses = rp_dsn_connect_finish(conn, rp_connect_timeout_s) &&
-				  PQstatus(conn) == CONNECTION_BAD &&
-				  (PQconnectionNeedsPassword(conn) ||
-				   strstr(PQerrorMessage(conn), RP_WRONG_PASSWORD_TEXT) != NULL);
-	}
-	PG_FINALLY();
-	{
-		rp_dsn_disconnect(conn);
-	}
-	PG_END_TRY();
+	rp_transport_close(&transport);
 	return refuses;
 }
 
@@ -279,7 +163,8 @@ rp_dsn_query_until(PGconn *conn, const char *sql, int64 until_us)
 	for (;;)
 	{
 		while (PQisBusy(conn))
-			if (!socket_wait(conn, WL_SOCKET_READABLE, until_us) || !PQconsumeInput(conn))
+			if (!rp_socket_await(PQsocket(conn), WL_SOCKET_READABLE, until_us) ||
+				!PQconsumeInput(conn))
 			{
 				PQclear(result);
 				return NULL;

@@ -67,7 +67,5 @@ void rp_dsn_disconnect(PGconn *conn);
 PGresult *rp_dsn_query(PGconn *conn, const char *sql);
 /* Likewise for any connection, with a timeout at this monotonic time. */
 PGresult *rp_dsn_query_until(PGconn *conn, const char *sql, int64 until_us);
-/* Finish PQconnectStart(), successfully or not. Returns false after timeout_s without progress. */
-bool rp_dsn_connect_finish(PGconn *conn, int timeout_s);
 
 #endif /* RP_DSN_H */

@@ -25,6 +25,7 @@
 #include "storage/latch.h"
 #include "utils/memutils.h"
 
+#include "link/connect.h"
 #include "link/dsn_text.h"
 #include "link/link.h"
 #include "link/linkage.h"
@@ -53,7 +54,6 @@ static void link_close(RpLink *link);
 static RpLinkEvent link_fail(RpLink *link, const char *prefix, const char *text);
 static RpLinkEvent link_step_idle(RpLink *link);
 static RpLinkEvent link_open_channel(RpLink *link);
-static RpLinkEvent link_step_resolving(RpLink *link);
 static RpLinkEvent link_step_connecting(RpLink *link, bool socket_ready);
 static RpLinkEvent link_check_backend(RpLink *link);
 static RpLinkEvent link_prepare_statement(RpLink *link);
@@ -119,9 +119,6 @@ close_callback(void *arg)
 static void
 link_close(RpLink *link)
 {
-	if (link->resolve != NULL)
-		rp_resolve_free(link->resolve);
-	link->resolve = NULL;
 	rp_transport_close(&link->transport);
 	p2p_session_end(&link->session);
 	link->streams = false;
@@ -167,11 +164,9 @@ rp_link_wants(const RpLink *link)
 	switch (link->state)
 	{
 		case RP_LINK_IDLE:
-		case RP_LINK_RESOLVING:
 			return 0;
 		case RP_LINK_CONNECTING:
-			return link->polling == PGRES_POLLING_READING ? WL_SOCKET_READABLE
-														  : WL_SOCKET_WRITEABLE;
+			return rp_connect_events(&link->transport);
 		case RP_LINK_CHECKING:
 		case RP_LINK_PREPARING:
 		case RP_LINK_GREETING:
@@ -194,11 +189,11 @@ rp_link_timeout(const RpLink *link, int64 now_us)
 		case RP_LINK_IDLE:
 			until = link->retry.due_us;
 			break;
-		case RP_LINK_RESOLVING:
-			return RP_RESOLVE_POLL_MS;
+		case RP_LINK_CONNECTING:
+			until = rp_connect_due_us(&link->transport);
+			break;
 		case RP_LINK_READY:
 			return -1;
-		case RP_LINK_CONNECTING:
 		case RP_LINK_CHECKING:
 		case RP_LINK_PREPARING:
 		case RP_LINK_GREETING:
@@ -221,8 +216,6 @@ rp_link_step(RpLink *link, bool socket_ready)
 	{
 		case RP_LINK_IDLE:
 			return link_step_idle(link);
-		case RP_LINK_RESOLVING:
-			return link_step_resolving(link);
 		case RP_LINK_CONNECTING:
 			return link_step_connecting(link, socket_ready);
 		case RP_LINK_READY:
@@ -306,19 +299,15 @@ link_fail(RpLink *link, const char *prefix, const char *text)
 static RpLinkEvent
 link_step_idle(RpLink *link)
 {
-	char *error;
-
-	Assert(link->transport.conn == NULL && link->resolve == NULL && !link->transport.has_fd);
+	Assert(link->transport.conn == NULL && !link->transport.has_fd);
 	if (rp_monotonic_us() < link->retry.due_us)
 		return RP_LINK_NOTHING;
 	link->timeout_us = (int64) rp_connect_timeout_s * 1000000;
 	if (link->target.me != NULL && rp_dsn_is_spoke(link->target.dsn))
 		return link_open_channel(link);
-	link->resolve = rp_resolve_start(link->target.dsn, &error);
-	if (link->resolve == NULL)
-		return link_fail(link, NULL, error);
-	link->state = RP_LINK_RESOLVING;
-	return link_step_resolving(link);
+	link->attempts = link->attempts % PG_INT16_MAX + 1;
+	link->state = RP_LINK_CONNECTING;
+	return link_step_connecting(link, false);
 }
 
 /* Connect to a spoke. */
@@ -339,70 +328,32 @@ link_open_channel(RpLink *link)
 	return link_send_hello(link);
 }
 
-/* Connect once the host names are looked up. */
-static RpLinkEvent
-link_step_resolving(RpLink *link)
-{
-	char *error;
-	bool is_started;
-
-	switch (rp_resolve_poll(link->resolve, &error))
-	{
-		case RP_RESOLVE_PENDING:
-			return RP_LINK_NOTHING;
-		case RP_RESOLVE_FAILED:
-			return link_fail(link, NULL, error);
-		case RP_RESOLVE_DONE:
-			break;
-	}
-	if (!AcquireExternalFD())
-		return link_fail(link, NULL, "too many files are open");
-	link->transport.has_fd = true;
-	is_started = rp_transport_connect(&link->transport, link->resolve, link->attempts++,
-									  link->target.application_name);
-	link->sockets++;
-	rp_resolve_free(link->resolve);
-	link->resolve = NULL;
-	if (!is_started)
-		return link_fail(link, NULL,
-						 link->transport.conn != NULL ? PQerrorMessage(link->transport.conn)
-													  : "out of memory");
-	link->polling = PGRES_POLLING_WRITING;
-	link->deadline_us = rp_monotonic_us() + link->timeout_us;
-	link->state = RP_LINK_CONNECTING;
-	return RP_LINK_NOTHING;
-}
-
-/* Continue connecting. The socket may change with each poll. */
+/* Continue connecting. Each attempt begins with another address: the first may refuse us for good.
+ */
 static RpLinkEvent
 link_step_connecting(RpLink *link, bool socket_ready)
 {
-	if (!socket_ready)
-	{
-		if (rp_monotonic_us() > link->deadline_us)
-			return link_fail(link, NULL, "timed out while connecting");
+	RpConnectTarget target = {.dsn = link->target.dsn,
+							  .application_name = link->target.application_name,
+							  .first = Max(link->attempts - 1, 0),
+							  .verbosity = PQERRORS_VERBOSE};
+	int64 due_us = rp_connect_due_us(&link->transport);
+	char *error;
+	RpConnectStatus status = rp_connect_step(&link->transport, &target, socket_ready, &error);
+
+	/* each step that can change the socket sets a new time */
+	if (socket_ready || rp_connect_due_us(&link->transport) != due_us)
+		link->sockets++;
+	if (status == RP_CONNECT_PENDING)
 		return RP_LINK_NOTHING;
-	}
-	link->polling = PQconnectPoll(link->transport.conn);
+	if (status == RP_CONNECT_FAILED)
+		return link_fail(link, NULL, error);
+	link->is_full = false;
 	link->deadline_us = rp_monotonic_us() + link->timeout_us;
-	link->sockets++;
-	switch (link->polling)
-	{
-		case PGRES_POLLING_OK:
-			link->is_full = false;
-			(void) PQsetErrorVerbosity(link->transport.conn, PQERRORS_DEFAULT);
-			if (rp_dsn_is_superuser(link->transport.conn))
-				return link_fail(link, NULL,
-								 psprintf("the dsn %s", rp_dsn_fault_text(RP_DSN_SUPERUSER)));
-			return link_check_backend(link);
-		case PGRES_POLLING_FAILED:
-			return link_fail(link, NULL, PQerrorMessage(link->transport.conn));
-		case PGRES_POLLING_READING:
-		case PGRES_POLLING_WRITING:
-		case PGRES_POLLING_ACTIVE:
-			break;
-	}
-	return RP_LINK_NOTHING;
+	(void) PQsetErrorVerbosity(link->transport.conn, PQERRORS_DEFAULT);
+	if (rp_dsn_is_superuser(link->transport.conn))
+		return link_fail(link, NULL, psprintf("the dsn %s", rp_dsn_fault_text(RP_DSN_SUPERUSER)));
+	return link_check_backend(link);
 }
 
 /* Ask for the process id of the backend. */

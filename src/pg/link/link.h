@@ -3,9 +3,9 @@
  *	  A connection to one peer, from the client's side: an asynchronous libpq connection, a
  *	  handshake on it, and then sealed requests.
  *
- *	  IDLE --due--> RESOLVING -> CONNECTING -> CHECKING -> PREPARING -> GREETING -> READY <-> BUSY
- *	    ^               |            |            |            |           |          |        |
- *	    +-- backoff ----+------------+------------+------------+-----------+----------+--------+
+ *	  IDLE --due--> CONNECTING -> CHECKING -> PREPARING -> GREETING -> READY <-> BUSY
+ *	    ^               |             |            |           |          |        |
+ *	    +-- backoff ----+-------------+------------+-----------+----------+--------+
  *
  * A link to a spoke uses a channel (channel.h) in place of libpq, and goes from IDLE to GREETING.
  *
@@ -21,7 +21,6 @@
 #include "lib/stringinfo.h"
 #include "libpq-fe.h"
 
-#include "link/host_names.h"
 #include "link/transport.h"
 #include "node/identity.h"
 #include "node/shmem.h"
@@ -37,8 +36,7 @@
 typedef enum RpLinkState
 {
 	RP_LINK_IDLE = 0,   /* not connected; connects when the retry is due */
-	RP_LINK_RESOLVING,  /* waits for the addresses of the host names */
-	RP_LINK_CONNECTING, /* libpq is connecting (PQconnectPoll) */
+	RP_LINK_CONNECTING, /* see connect.h */
 	RP_LINK_CHECKING,   /* waits for the process id of the backend, which reveals a pooler */
 	RP_LINK_PREPARING,  /* waits until the peer has prepared the CALL statement */
 	RP_LINK_GREETING,   /* has sent HELLO, and waits for the end of the handshake */
@@ -92,8 +90,6 @@ typedef struct RpLink
 	P2pSession session;
 	RpPacking packing;
 	RpTransport transport;
-	RpResolve *resolve;
-	PostgresPollingStatusType polling;
 	bool streams;      /* the current request may have several replies */
 	bool replied;      /* a reply has arrived; libpq may have more */
 	RpBackoff retry;   /* the link stays IDLE until this backoff is over */

@@ -12,6 +12,7 @@
 #include "mb/pg_wchar.h"
 #include "utils/builtins.h"
 
+#include "link/connect.h"
 #include "link/dsn.h"
 #include "link/publisher.h"
 #include "support/error_text.h"
@@ -27,7 +28,7 @@ struct RpPublisher
 {
 	char *conninfo;
 	int timeout_s;
-	PGconn *conn; /* NULL: closed */
+	RpTransport transport;
 	char error[RP_DSN_DETAIL_SIZE];
 	MemoryContextCallback at_reset;
 };
@@ -53,8 +54,7 @@ rp_publisher_make(const char *conninfo, int timeout_s)
 void
 rp_publisher_close(RpPublisher *publisher)
 {
-	PQfinish(publisher->conn);
-	publisher->conn = NULL;
+	rp_transport_close(&publisher->transport);
 }
 
 const char *
@@ -72,7 +72,7 @@ deadline_us(const RpPublisher *publisher)
 static char *
 value_fetch(RpPublisher *publisher, const char *sql)
 {
-	PGresult *result = rp_dsn_query_until(publisher->conn, sql, deadline_us(publisher));
+	PGresult *result = rp_dsn_query_until(publisher->transport.conn, sql, deadline_us(publisher));
 	char *value = NULL;
 
 	if (PQntuples(result) == 1 && PQnfields(result) == 1)
@@ -86,14 +86,15 @@ value_fetch(RpPublisher *publisher, const char *sql)
 static bool
 publisher_connect(RpPublisher *publisher)
 {
-	const char *keywords[] = {"dbname", "replication", "application_name", "client_encoding", NULL};
-	const char *values[] = {publisher->conninfo, "false", "replp2p subscriber",
-							GetDatabaseEncodingName(), NULL};
+	RpConnectTarget target = {.dsn = publisher->conninfo,
+							  .application_name = "replp2p subscriber",
+							  .verbosity = PQERRORS_DEFAULT,
+							  .is_conninfo = true,
+							  .timeout_s = publisher->timeout_s};
+	char *error;
 
 	rp_publisher_close(publisher);
-	publisher->conn = PQconnectStartParams(keywords, values, true);
-	return rp_dsn_connect_finish(publisher->conn, publisher->timeout_s) &&
-		   PQstatus(publisher->conn) == CONNECTION_OK &&
+	return rp_connect(&publisher->transport, &target, &error) &&
 		   value_fetch(publisher, "SELECT pg_catalog.set_config('search_path', '', false)") != NULL;
 }
 
@@ -101,14 +102,14 @@ publisher_connect(RpPublisher *publisher)
 char *
 rp_publisher_value(RpPublisher *publisher, const char *sql)
 {
-	char *value = publisher->conn != NULL ? value_fetch(publisher, sql) : NULL;
+	char *value = publisher->transport.conn != NULL ? value_fetch(publisher, sql) : NULL;
 
 	if (value == NULL && publisher_connect(publisher))
 		value = value_fetch(publisher, sql);
 	if (value != NULL)
 		return value;
 	rp_text_store(publisher->error, sizeof(publisher->error),
-				  pchomp(PQerrorMessage(publisher->conn)));
+				  pchomp(PQerrorMessage(publisher->transport.conn)));
 	rp_publisher_close(publisher);
 	return NULL;
 }
@@ -120,9 +121,9 @@ rp_publisher_identify(RpPublisher *publisher, RpPublisherFacts *facts)
 	char *answer;
 
 	*facts = (RpPublisherFacts) {false, "", RP_UNTIL_RESTART};
-	if (publisher->conn == NULL && rp_publisher_value(publisher, "SELECT 1") == NULL)
+	if (publisher->transport.conn == NULL && rp_publisher_value(publisher, "SELECT 1") == NULL)
 		return false;
-	if (PQserverVersion(publisher->conn) < OLDEST_SERVER)
+	if (PQserverVersion(publisher->transport.conn) < OLDEST_SERVER)
 		return true;
 	answer = rp_publisher_value(
 		publisher,

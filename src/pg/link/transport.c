@@ -22,36 +22,11 @@
 /* So many bytes can arrive before the handshake has ended, or in addition to a frame. */
 #define MAX_OVERHEAD_BYTES (1024 * 1024)
 
-/* Ignore notices of the server, which libpq would print. */
-static void
-ignore_notice(void *arg, const PGresult *result)
-{
-	(void) arg;
-	(void) result;
-}
-
-bool
-rp_transport_connect(RpTransport *transport, RpResolve *resolve, int attempt,
-					 const char *application_name)
-{
-	const char **keywords;
-	const char **values;
-
-	rp_resolve_parameters(resolve, attempt, application_name, &keywords, &values);
-	transport->conn = PQconnectStartParams(keywords, values, 0);
-	pfree(keywords);
-	pfree(values);
-	if (transport->conn == NULL || PQstatus(transport->conn) == CONNECTION_BAD)
-		return false;
-	PQsetNoticeReceiver(transport->conn, ignore_notice, NULL);
-	/* the only way to the SQLSTATE of a refused connection */
-	(void) PQsetErrorVerbosity(transport->conn, PQERRORS_VERBOSE);
-	return true;
-}
-
 void
 rp_transport_close(RpTransport *transport)
 {
+	if (transport->connecting.resolve != NULL)
+		rp_resolve_free(transport->connecting.resolve);
 	PQclear(transport->result);
 	PQfinish(transport->conn);
 	if (transport->channel != NULL)

@@ -15,10 +15,20 @@
 #include "link/channel.h"
 #include "link/host_names.h"
 
-/* All zeros means closed. */
+/* The state of connect.c. */
+typedef struct RpConnecting
+{
+	RpResolve *resolve; /* while host names are looked up */
+	bool wants_write;
+	int postponed;     /* so many addresses at the end of libpq's list have had a first turn */
+	int64 deadline_us; /* monotonic */
+} RpConnecting;
+
+/* All zeros means closed. connect.h opens `conn`. */
 typedef struct RpTransport
 {
 	PGconn *conn;
+	RpConnecting connecting;
 	RpChannel *channel; /* in place of conn */
 	bool has_fd;        /* counted by AcquireExternalFD */
 	bool flushing;      /* there is output that is not sent yet */
@@ -26,9 +36,6 @@ typedef struct RpTransport
 	uint64 unproven;    /* about how many bytes have arrived since the last valid reply */
 } RpTransport;
 
-/* Begin to connect with libpq. `attempt` counts from 0, and chooses the first address. */
-bool rp_transport_connect(RpTransport *transport, RpResolve *resolve, int attempt,
-						  const char *application_name);
 void rp_transport_close(RpTransport *transport);
 /* Return the socket to wait on, or PGINVALID_SOCKET. */
 pgsocket rp_transport_socket(const RpTransport *transport);
