@@ -39,6 +39,66 @@ cases([qw(a b)],
 		$g->same('t', 'it is applied after a restart in the middle');
 	});
 
+# Two ends of the worker during one change usually mean that the change ends it.
+my %stops = (
+	'a fast shutdown' => sub { $_[0]->restart('b', 'fast') },
+	'an immediate shutdown' => sub { $_[0]->restart('b', 'immediate') },
+	'a kill of the postmaster' => sub {
+		my ($g) = @_;
+
+		# the worker notices its wait at the next tick of its timer
+		$g->eventually('b', q{SELECT count(*) > 0 FROM pg_locks WHERE waitstart < now() - interval '0.5 s'});
+		$g->kill_postmaster('b');
+		$g->node('b')->start;
+	});
+
+sub restarted_twice
+{
+	my ($g, $how, $wait_event) = @_;
+
+	foreach (1, 2)
+	{
+		$g->eventually('b', "SELECT count(*) > 0 FROM pg_stat_activity WHERE backend_type = 'replp2p apply' AND wait_event = '$wait_event'")
+		  or die 'the change does not wait';
+		$stops{$how}->($g);
+		$g->up('b');
+	}
+	ok($g->eventually('b', "SELECT count(*) > 0 FROM pg_stat_activity WHERE backend_type = 'replp2p apply' AND wait_event = '$wait_event'"),
+		"after $how, twice, the change runs again");
+	is($g->sql('b', 'SELECT count(*) FROM replp2p.failed_changes'), 0, 'and has not failed');
+	return;
+}
+
+cases([qw(a b)], { conf => "max_prepared_transactions = 1\nreplp2p.change_timeout = 1h\n" },
+	'Restarts do not count against a change that waits for a lock' => sub {
+		my ($g) = @_;
+
+		$g->ddl('CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0)');
+		$g->sql('b', q{BEGIN; SELECT FROM t FOR UPDATE; PREPARE TRANSACTION 'x'});
+		$g->sql('a', 'UPDATE t SET v = 1');
+		restarted_twice($g, 'a kill of the postmaster', 'transactionid');
+		$g->sql('b', q{COMMIT PREPARED 'x'});
+		$g->sync;
+		$g->same('t');
+	},
+	'Shutdowns do not count against a change that is running' => sub {
+		my ($g) = @_;
+
+		$g->ddl(<<~'SQL');
+			CREATE TABLE t (id int PRIMARY KEY);
+			CREATE TABLE go (id int PRIMARY KEY);
+			CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS
+				'BEGIN WHILE NOT EXISTS (SELECT FROM public.go) LOOP PERFORM pg_sleep(0.1); END LOOP; RETURN NULL; END';
+			CREATE TRIGGER slow AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION slow();
+			ALTER TABLE t ENABLE REPLICA TRIGGER slow;
+			SQL
+		$g->sql('a', 'INSERT INTO t VALUES (1)');
+		restarted_twice($g, $_, 'PgSleep') foreach 'a fast shutdown', 'an immediate shutdown';
+		$g->sql('b', 'INSERT INTO go VALUES (1)');
+		$g->sync;
+		$g->same('t');
+	});
+
 cases([qw(a b c)],
 	# A batch is read as a whole or not at all. So the pass over the logs at the start must read the batch
 	# that is only partly applied, and use the part that is. Here a deletes a row and empties a table, and

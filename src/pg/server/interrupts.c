@@ -22,6 +22,7 @@
 
 #include "miscadmin.h"
 #include "storage/latch.h"
+#include "storage/pmsignal.h"
 #include "tcop/tcopprot.h"
 
 #include "server/interrupts.h"
@@ -29,11 +30,14 @@
 static bool (*volatile filter)(int signo) = NULL;
 static bool (*volatile shutdown_filter)(void) = NULL;
 static void (*volatile cancel_watcher)(void) = NULL;
+static void (*volatile stop_watcher)(void) = NULL;
 /* The handlers that were installed before ours. */
 static struct sigaction on_cancel;
 static struct sigaction on_termination;
 static struct sigaction on_shutdown;
 static struct sigaction on_watched_cancel;
+static struct sigaction on_watched_stop;
+static struct sigaction on_watched_quit;
 
 void
 rp_cancel_request(void)
@@ -133,4 +137,21 @@ rp_cancel_watch(void (*watcher)(void))
 	Assert(cancel_watcher == NULL);
 	cancel_watcher = watcher;
 	handler_install(SIGINT, cancel_handle, &on_watched_cancel);
+}
+
+static void
+stop_handle(int signo, siginfo_t *info, void *context)
+{
+	if (signo == SIGTERM ? info->si_pid == PostmasterPid : GetQuitSignalReason() == PMQUIT_FOR_STOP)
+		stop_watcher();
+	signal_pass(signo == SIGTERM ? &on_watched_stop : &on_watched_quit, signo, info, context);
+}
+
+void
+rp_server_stop_watch(void (*watcher)(void))
+{
+	Assert(stop_watcher == NULL);
+	stop_watcher = watcher;
+	handler_install(SIGTERM, stop_handle, &on_watched_stop);
+	handler_install(SIGQUIT, stop_handle, &on_watched_quit);
 }

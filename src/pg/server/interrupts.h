@@ -28,6 +28,11 @@ void rp_signals_filter(bool (*passes)(int signo));
  * gets one, too. This filter is independent of the other one.
  */
 void rp_shutdown_signal_filter(bool (*passes)(void));
+/*
+ * Call `watcher` in a signal handler when the postmaster ends this process for a shutdown, also for
+ * an immediate one. It is not called for the restart after a crash.
+ */
+void rp_server_stop_watch(void (*watcher)(void));
 /* Let a function see each SIGINT, also that of a lock timeout. Call this once. */
 void rp_cancel_watch(void (*watcher)(void));
 

@@ -45,6 +45,7 @@ static ErrorContextCallback *volatile context; /* error_context_stack when the l
 static volatile sig_atomic_t slow = false;     /* the watcher was told that the code is slow */
 static volatile sig_atomic_t exceeded = false;
 static void (*volatile watcher)(bool is_slow) = NULL;
+static volatile bool *volatile lock_wait_flag = NULL;
 
 static void timer_start(void);
 static void timer_ticked(void);
@@ -147,6 +148,12 @@ rp_time_limit_watch(void (*new_watcher)(bool is_slow))
 	watcher = new_watcher;
 }
 
+void
+rp_time_limit_report_lock_waits(volatile bool *flag)
+{
+	lock_wait_flag = flag;
+}
+
 /* Start the timer, or make it tick faster. */
 static void
 timer_start(void)
@@ -166,7 +173,9 @@ timer_ticked(void)
 	static int64 function_us; /* since when each tick has found a function at work in it, or 0 */
 	int64 now_us = rp_monotonic_us();
 
-	/* a process that exits loses MyProc, which function_is_working() reads */
+	/* a process that exits loses MyProc, which tells of its lock waits */
+	if (!proc_exit_inprogress && lock_wait_flag != NULL)
+		*lock_wait_flag = limit_ms >= 0 && rp_process_waits_for_lock();
 	if (proc_exit_inprogress || limit_ms < 0)
 	{
 		tick_ms = 0;

@@ -75,5 +75,7 @@ int rp_time_limit_retry_ms(void);
  * callback is called with false when the limit ends.
  */
 void rp_time_limit_watch(void (*watcher)(bool is_slow));
+/* Let each tick of the timer write to *flag whether work under a time limit waits for a lock. */
+void rp_time_limit_report_lock_waits(volatile bool *flag);
 
 #endif /* RP_SUPPORT_TIME_LIMIT_H */

@@ -12,6 +12,9 @@
  * only has to outlive the process. At worst, a stale record makes one attempt to apply a change
  * fail.
  *
+ * An end does not count if the server was shut down, or if the change was waiting for a lock. The
+ * change cannot have caused that, and it would be offered for skipping.
+ *
  * A parallel worker records nothing. The apply worker records which transactions it has given to
  * such workers, and its successor applies these itself.
  *
@@ -26,7 +29,9 @@
 
 #include "node/progress/apply_status.h"
 #include "node/subjects/ended.h"
+#include "server/interrupts.h"
 #include "support/directory.h"
+#include "support/time_limit.h"
 
 #define APPLYING_FILE "applying"
 
@@ -35,8 +40,11 @@ typedef struct Record
 	RpOverdueChange applying;
 	RpOverdueChange ended; /* the change during which the previous worker exited */
 	uint64 offered_seqs[RP_MAX_MEMBERS];
+	bool is_shut_down;
+	bool waits_for_lock;
 } Record;
 
+static volatile Record *record = NULL;
 static RpOverdueChange unrecorded; /* a parallel worker has no file */
 volatile RpOverdueChange *rp_applying = &unrecorded;
 volatile uint64 *rp_offered_seqs = NULL;
@@ -63,18 +71,29 @@ record_map(Oid dboid)
 	return mapped != MAP_FAILED ? mapped : &unsaved;
 }
 
+static void
+shutdown_note(void)
+{
+	record->is_shut_down = true;
+}
+
 RpOverdueChange
 rp_ended_open(Oid dboid, bool *again)
 {
-	volatile Record *record = record_map(dboid);
-	RpOverdueChange last = record->applying;
+	RpOverdueChange last;
 
-	if (last.slot <= RP_SELF || last.slot >= RP_MAX_MEMBERS)
+	record = record_map(dboid);
+	last = record->applying;
+	if (last.slot <= RP_SELF || last.slot >= RP_MAX_MEMBERS || record->is_shut_down ||
+		record->waits_for_lock)
 		last.change = 0;
 	*again = last.change != 0 && last.slot == record->ended.slot && last.seq == record->ended.seq &&
 			 last.change == record->ended.change;
 	record->ended = last;
 	record->applying.change = 0;
+	record->is_shut_down = record->waits_for_lock = false;
+	rp_server_stop_watch(shutdown_note);
+	rp_time_limit_report_lock_waits(&record->waits_for_lock);
 	rp_applying = &record->applying;
 	rp_offered_seqs = record->offered_seqs;
 	return last;

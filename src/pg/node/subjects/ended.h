@@ -21,8 +21,8 @@ extern volatile uint64 *rp_offered_seqs;
 
 /*
  * Map the file behind rp_applying, and return the change that the previous apply worker was
- * applying when it exited. The field change of the result is 0 if there was none. *again is set to
- * whether the last two workers both exited during that change.
+ * applying when it exited. The field change of the result is 0 if there was none, or if the change
+ * is not to blame. *again is set to whether the last two workers both exited during that change.
  */
 RpOverdueChange rp_ended_open(Oid dboid, bool *again);
 
