@@ -306,6 +306,18 @@ fuzz_error(const uint8_t *bytes, size_t length)
 		FUZZ_REQUIRE(memchr(text, '\0', sizeof(text)) != NULL);
 }
 
+/* Return whether the printable ASCII characters of `pasted` are those of `text`. */
+static bool
+is_pasted_form(const char *pasted, const char *text)
+{
+	for (; *pasted != '\0'; pasted++)
+	{
+		if (*pasted > ' ' && *pasted <= '~' && *pasted != *text++)
+			return false;
+	}
+	return *text == '\0';
+}
+
 /* An invite, a consistency token or a dsn, as a user pastes it. */
 void
 fuzz_text(const uint8_t *bytes, size_t length)
@@ -327,8 +339,8 @@ fuzz_text(const uint8_t *bytes, size_t length)
 		FUZZ_REQUIRE(strlen(text) == 2 * P2P_ID_SIZE);
 	if (p2p_invite_from_text(text, &invite) == P2P_OK)
 		FUZZ_REQUIRE(p2p_invite_to_text(&invite, again, sizeof(again)) == P2P_OK &&
-					 strcmp(again, text) == 0);
+					 is_pasted_form(text, again));
 	if (p2p_token_from_text(text, &id, &vector) == P2P_OK)
 		FUZZ_REQUIRE(p2p_token_to_text(&id, &vector, again, sizeof(again)) == P2P_OK &&
-					 strcmp(again, text) == 0);
+					 is_pasted_form(text, again));
 }

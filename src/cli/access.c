@@ -24,6 +24,8 @@
 #define MIN_TOKEN_LENGTH 16
 #define MAX_FILE_BYTES (64 * 1024)
 #define BEARER "Bearer "
+#define BLANKS " \t\r\n"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 #define TOKEN_HINT "Write the output of \"openssl rand -hex 16\" to a file, and use --token-file."
 
@@ -46,6 +48,28 @@ file_read(const char *path)
 	return text;
 }
 
+/* Hash a token without its blanks, line ends and byte order mark. Return the length of the rest. */
+static size_t
+token_digest(const char *token, unsigned char hash[crypto_hash_sha256_BYTES])
+{
+	crypto_hash_sha256_state state;
+	size_t length = 0;
+
+	if (strncmp(token, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
+		token += strlen(BYTE_ORDER_MARK);
+	crypto_hash_sha256_init(&state);
+	for (token += strspn(token, BLANKS); *token != '\0'; token += strspn(token, BLANKS))
+	{
+		size_t word = strcspn(token, BLANKS);
+
+		crypto_hash_sha256_update(&state, (const unsigned char *) token, word);
+		length += word;
+		token += word;
+	}
+	crypto_hash_sha256_final(&state, hash);
+	return length;
+}
+
 static void
 token_read(void)
 {
@@ -54,11 +78,11 @@ token_read(void)
 
 	if (token == NULL)
 		return;
-	if (pg_strip_crlf(token) < MIN_TOKEN_LENGTH || strpbrk(token, "\r\n") != NULL)
-		fail(TOKEN_HINT, "the token must be one line of at least %d characters", MIN_TOKEN_LENGTH);
 	if (sodium_init() < 0)
 		fail(NULL, "could not initialize libsodium");
-	crypto_hash_sha256(token_hash, (unsigned char *) token, strlen(token));
+	if (token_digest(token, token_hash) < MIN_TOKEN_LENGTH)
+		fail(TOKEN_HINT, "the token must have at least %d characters, in ASCII or UTF-8",
+			 MIN_TOKEN_LENGTH);
 	sodium_memzero(token, strlen(token));
 	has_token = true;
 }
@@ -88,7 +112,7 @@ is_token(const char *text)
 {
 	unsigned char hash[sizeof(token_hash)];
 
-	crypto_hash_sha256(hash, (const unsigned char *) text, strlen(text));
+	(void) token_digest(text, hash);
 	return sodium_memcmp(hash, token_hash, sizeof(hash)) == 0;
 }
 

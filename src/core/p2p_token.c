@@ -5,6 +5,7 @@
  * p2p_token.h defines the formats. Users copy these texts by hand and through chat programs. So a
  * checksum detects damaged texts, and a prefix tells the kind of a text before it is decoded.
  * Neither of them proves anything: the sponsor checks an invite's secret against a stored hash.
+ * Only printable ASCII characters count, so blanks and line ends may be anywhere.
  *
  * P2P_BAD_VERSION: the text is of the right kind, but of another version. P2P_CORRUPT: it is
  * damaged, or of another kind.
@@ -20,6 +21,8 @@
 #define TOKEN_PREFIX "t1:"
 #define TOKEN_MAX_SIZE (P2P_ID_SIZE + P2P_VECTOR_MAX_SIZE + CHECK_SIZE)
 #define CHECK_SIZE 4
+/* Longer than each valid text. */
+#define MAX_TEXT_SIZE (P2P_INVITE_TEXT_SIZE + P2P_TOKEN_TEXT_SIZE)
 
 /* Compute the checksum of bytes. */
 static void
@@ -67,7 +70,8 @@ of_family(const char *text, const char *family)
 
 /* Decode a text into memory, verify the checksum, and start r on the bytes before it. */
 static P2pStatus
-text_open(const char *text, const char *family, const char *prefix, P2pWriter *memory, P2pReader *r)
+clean_text_open(const char *text, const char *family, const char *prefix, P2pWriter *memory,
+				P2pReader *r)
 {
 	size_t prefix_length = strlen(prefix);
 	size_t length;
@@ -85,6 +89,24 @@ text_open(const char *text, const char *family, const char *prefix, P2pWriter *m
 		return P2P_CORRUPT;
 	p2p_reader_init(r, memory->data, length);
 	return P2P_OK;
+}
+
+/* Likewise for a text as it was pasted. Beyond ASCII, there are no-break spaces, for example. */
+static P2pStatus
+text_open(const char *text, const char *family, const char *prefix, P2pWriter *memory, P2pReader *r)
+{
+	char clean[MAX_TEXT_SIZE] = "";
+	size_t length = 0;
+	P2pStatus status;
+
+	for (; *text != '\0' && length < sizeof(clean) - 1; text++)
+	{
+		if (*text > ' ' && *text <= '~')
+			clean[length++] = *text;
+	}
+	status = clean_text_open(clean, family, prefix, memory, r);
+	p2p_wipe(clean, length);
+	return status;
 }
 
 /* Return P2P_OK if the reader has read exactly the whole text. */

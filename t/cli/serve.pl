@@ -53,7 +53,8 @@ $g->ddl_alone('a', 'DROP INDEX fails');
 # On a network
 my $stem = $g->node('a')->basedir . '/serve';
 my $token = 'sixteen:letters.';
-append_to_file("$stem.token", "$token\n");
+# as an editor on Windows saves what was pasted from a mail
+append_to_file("$stem.token", "\xef\xbb\xbf " . ($token =~ s/:/:\r\n/xr) . " \r\n\r\n");
 system_or_bail(qw(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a -out), "$stem.crt", '-keyout', "$stem.key");
 my @public = (@serve, '--listen=0.0.0.0:0');
 my @tls = ("--tls-cert=$stem.crt", "--tls-key=$stem.key");

@@ -109,6 +109,29 @@ test_token_invite_every_change_is_refused_and_leaves_nothing(void **unused)
 }
 
 static void
+test_token_blanks_and_line_ends_may_be_anywhere(void **unused)
+{
+	static const char *const blanks[] = {" ", "\t", "\r\n", "\xc2\xa0", "\xef\xbb\xbf"};
+	P2pInvite invite;
+	P2pInvite found;
+	char text[P2P_INVITE_TEXT_SIZE];
+	char pasted[2 * P2P_INVITE_TEXT_SIZE];
+
+	(void) unused;
+	describe_invite(&invite, 20);
+	assert_int_equal(p2p_invite_to_text(&invite, text, sizeof(text)), P2P_OK);
+	for (size_t i = 0; i < sizeof(blanks) / sizeof(blanks[0]); i++)
+	{
+		for (int at = 0; at <= (int) strlen(text); at++)
+		{
+			(void) snprintf(pasted, sizeof(pasted), "%.*s%s%s", at, text, blanks[i], text + at);
+			assert_int_equal(p2p_invite_from_text(pasted, &found), P2P_OK);
+			assert_string_equal(found.dsn, invite.dsn);
+		}
+	}
+}
+
+static void
 test_token_other_versions_are_told_apart_from_other_things(void **unused)
 {
 	P2pInvite invite;
@@ -220,6 +243,7 @@ main(void)
 		cmocka_unit_test(test_token_invite_round_trips_up_to_the_longest_dsn),
 		cmocka_unit_test(test_token_invite_too_small_memory_is_refused),
 		cmocka_unit_test(test_token_invite_every_change_is_refused_and_leaves_nothing),
+		cmocka_unit_test(test_token_blanks_and_line_ends_may_be_anywhere),
 		cmocka_unit_test(test_token_other_versions_are_told_apart_from_other_things),
 		cmocka_unit_test(test_token_text_of_any_length_is_refused_not_read_over),
 		cmocka_unit_test(test_token_round_trips_up_to_the_largest_vector),
