@@ -34,6 +34,7 @@
 
 #include "link/dsn_text.h"
 #include "link/host_names.h"
+#include "link/password_file.h"
 #include "node/names.h"
 #include "support/monotonic.h"
 
@@ -43,7 +44,7 @@
  */
 #define LOOKUP_TIMEOUT_US (120 * INT64CONST(1000000))
 /* How many parameters rp_resolve_parameters() adds to those of the dsn. */
-#define OWN_PARAMETERS 11
+#define OWN_PARAMETERS 12
 
 /* One host of the dsn. A string is empty if the dsn does not give it. */
 typedef struct RpHost
@@ -256,6 +257,8 @@ rp_resolve_parameters(RpResolve *resolve, int start, const char *application_nam
 	PUT("host", join_list(list, n, start, offsetof(RpEndpoint, host)));
 	PUT("hostaddr", join_list(list, n, start, offsetof(RpEndpoint, hostaddr)));
 	PUT("port", join_list(list, n, start, offsetof(RpEndpoint, port)));
+	PUT("password", rp_password_if_hidden(rp_dsn_option(resolve->options, "dbname"),
+										  rp_dsn_option(resolve->options, "user")));
 	/* several hosts are a node and its standbys */
 	PUT("target_session_attrs", n > 1 ? "primary" : "any");
 	PUT("application_name", application_name);

@@ -30,6 +30,7 @@ PG_FUNCTION_INFO_V1(rp_peer_password);
 PG_FUNCTION_INFO_V1(rp_set_peer_password);
 
 #define ALL_SERVERS "*:*:"
+#define FIELDS_BEFORE_ROLE 3
 
 /* Return the path at which libpq looks for the file, or NULL if there is none. */
 static char *
@@ -82,6 +83,12 @@ file_path(void)
 	return path;
 }
 
+static const char *
+database_name(void)
+{
+	return DatumGetCString(DirectFunctionCall1(current_database, 0));
+}
+
 /* Return the next field of a line, and advance *rest past it. */
 static char *
 field_read(const char **rest)
@@ -113,11 +120,11 @@ field_append(StringInfo line, const char *field)
 	}
 }
 
-/* If a line is for a role in this database on all servers, return where its password begins. */
+/* If a line is for a role in the database `here` on all servers, return where its password begins.
+ */
 static const char *
-line_match(const char *line, const char *role)
+line_match(const char *line, const char *here, const char *role)
 {
-	const char *here = DatumGetCString(DirectFunctionCall1(current_database, 0));
 	const char *rest;
 	const char *database;
 
@@ -161,10 +168,47 @@ password_find(const char *path, const char *role)
 
 	foreach(cell, lines)
 	{
-		const char *rest = line_match(lfirst(cell), role);
+		const char *rest = line_match(lfirst(cell), database_name(), role);
 
 		if (rest != NULL)
 			return field_read(&rest);
+	}
+	return NULL;
+}
+
+/* Return the role of a line, which can be "*". */
+static const char *
+line_role(const char *line)
+{
+	for (int i = 0; i < FIELDS_BEFORE_ROLE; i++)
+		(void) field_read(&line);
+	return field_read(&line);
+}
+
+char *
+rp_password_if_hidden(const char *database, const char *role)
+{
+	const char *path = file_find();
+	bool is_hidden = getenv("PGPASSWORD") != NULL;
+	struct stat status;
+	const ListCell *cell;
+	const List *lines;
+
+	/* libpq does not use such a file either */
+	if (path == NULL || stat(path, &status) != 0 || !S_ISREG(status.st_mode) ||
+		(status.st_mode & (S_IRWXG | S_IRWXO)) != 0 || access(path, R_OK) != 0)
+		return NULL;
+	lines = lines_read(path);
+	foreach(cell, lines)
+	{
+		const char *rest = line_match(lfirst(cell), database, role);
+
+		if (rest != NULL)
+			return is_hidden ? field_read(&rest) : NULL;
+		/* the user has chosen a password for this role on some hosts */
+		if (strcmp(line_role(lfirst(cell)), role) == 0)
+			return NULL;
+		is_hidden |= strcmp(line_role(lfirst(cell)), "*") == 0;
 	}
 	return NULL;
 }
@@ -196,7 +240,7 @@ password_replace(const char *path, const char *role, const char *password)
 	foreach(cell, lines)
 	{
 		const char *line = lfirst(cell);
-		const char *old = line_match(line, role);
+		const char *old = line_match(line, database_name(), role);
 
 		appendBinaryStringInfo(text, line,
 							   old != NULL ? (int) (old - 1 - line) : (int) strlen(line));
