@@ -75,6 +75,13 @@ const number = n => n?.toLocaleString('en', {maximumFractionDigits: n < 10 ? 1 :
 const clock = time => new Date(time).toLocaleTimeString('en-GB');
 const moment = time => new Date(time).toLocaleString('en-GB', {dateStyle: 'medium', timeStyle: 'medium'});
 const shorten = (text, length) => [...text].length > length ? [...text].slice(0, length - 1).join('') + '…' : text;
+const tailOf = (text, length) => [...text].length > length ? '…' + [...text].slice(1 - length).join('') : text;
+
+// Cut off the end of a name, or else its start, or nothing: the first way in which it differs from the other names.
+function shortenAmong(name, names, length) {
+	const way = [shorten, tailOf].find(cut => names.every(other => other === name || cut(other, length) !== cut(name, length)));
+	return way?.(name, length) ?? name;
+}
 
 const unitOf = (value, units) => Object.entries(units).findLast(([, size], i) => i === 0 || value >= size);
 
@@ -138,12 +145,12 @@ function cutDraw(from, to) {
 		svg('text', {x: (from.x + to.x) / 2, y: (from.y + to.y) / 2}, '✕'));
 }
 
-function nodeDraw(node, {x, y}) {
+function nodeDraw(node, {x, y}, names) {
 	return svg('g', {class: `node ${statusOf(node)}${node.leader ? ' leader' : ''}${node.state === 'unreachable' ? ' down' : ''}`,
 		'data-node': node.node_name},
 		svg('title', {}, `${node.node_name}: ${stateOf(node)}, ${statusOf(node)}`),
 		svg('circle', {cx: x, cy: y, r: NODE_RADIUS}),
-		svg('text', {class: 'name', x, y: y - 8}, shorten(node.node_name, 10)),
+		svg('text', {class: 'name', x, y: y - 8}, shortenAmong(node.node_name, names, 10)),
 		svg('text', {class: 'state', x, y: y + 9}, stateOrLag(node)));
 }
 
@@ -194,7 +201,7 @@ function pictureDraw(nodes, {cuts, flows}) {
 		locations.filter(([name]) => name).map(([name, members]) => locationDraw(name, ends(members.map(node => node.node_name)))),
 		flows.filter(isDrawn).map(pair => flowDraw(...ends(pair))),
 		cuts.filter(isDrawn).map(pair => cutDraw(...ends(pair))),
-		nodes.map(node => nodeDraw(node, places.get(node.node_name))));
+		nodes.map(node => nodeDraw(node, places.get(node.node_name), [...places.keys()])));
 }
 
 function pictureShow(nodes) {
