@@ -13,7 +13,9 @@
 
 #include "at_once.h"
 #include "commands.h"
+#include "config.h"
 #include "files.h"
+#include "group_settings.h"
 #include "output.h"
 #include "peers.h"
 #include "settings.h"
@@ -271,7 +273,7 @@ member_change(Change *change, int i)
 		return reload_await(session, change->name);
 	undo =
 		sql_value(session, command_sql, ARGS(change->name, setting_stored(session, change->name)));
-	admits_peers = peer_login_fault(&change->members[i]) == NULL;
+	admits_peers = change->members[i].dsn != NULL && peer_login_fault(&change->members[i]) == NULL;
 	interrupts_hold(true);
 	result = sql_try(session, change->command, NO_ARGS);
 	if (i == 0)
@@ -334,6 +336,11 @@ config_change(Session *node, const char *name, const char *value)
 	}
 	if (options.dry_run)
 		return EXIT_SUCCESS;
+	for (int i = 0; i < n; i++)
+	{
+		if (change.undo[i] != NULL)
+			group_setting_note(change.members[i].session, group_key(node), change.name);
+	}
 	sql_change(node, note_sql, ARGS(name, value, psprintf("%d of %d", stored, n)));
 	if (options.json)
 		puts(states);
@@ -344,6 +351,62 @@ config_change(Session *node, const char *name, const char *value)
 	if (stored + spokes < n)
 		pg_log_info("some nodes lack the change, so run this command again later");
 	return in_effect == n ? EXIT_SUCCESS : EXIT_ACTION;
+}
+
+/* Give one node a setting, or reset it if value is NULL. Returns whether that has taken effect. */
+static bool
+setting_adopt(Session *node, const char *name, const char *value)
+{
+	const char *undo = NULL;
+	MemberSession member = {session_place(node), NULL, node};
+	Change change = {name, sql_value(node, command_sql, ARGS(name, value)), &member, &undo};
+	const char *state;
+
+	/* the server can be of another major version */
+	if (!options.dry_run && sql_value(node, "SELECT current_setting($1, true)", ARGS(name)) == NULL)
+	{
+		pg_log_warning("the server at %s lacks the group's setting \"%s\"", member.name, name);
+		return true;
+	}
+	state = member_change(&change, 0);
+	if (!options.dry_run)
+		pg_log_info("setting \"%s\" of the group: %s", name, text_clean(state));
+	return strcmp(state, IN_EFFECT) == 0;
+}
+
+bool
+config_adopt(Session *node, const PGresult *settings, bool is_active)
+{
+	bool is_complete = true;
+
+	for (int i = 0; i < PQntuples(settings); i++)
+	{
+		const char *name = PQgetvalue(settings, i, GROUP_SETTING_NAME);
+		const char *value = PQgetisnull(settings, i, GROUP_SETTING_VALUE)
+								? NULL
+								: PQgetvalue(settings, i, GROUP_SETTING_VALUE);
+		const char *key = PQgetvalue(settings, i, GROUP_SETTING_KEY);
+		const char *stored = setting_stored(node, name);
+		bool names_standby = value != NULL && strcmp(name, "synchronous_standby_names") == 0;
+
+		if (names_standby && !is_active)
+			continue;
+		/* a value that the group has not set belongs to the user of that server */
+		if (value == NULL ? stored == NULL || !group_setting_is_noted(node, key, name)
+						  : stored != NULL && strcmp(stored, value) == 0)
+			is_complete &= sql_value(node, effect_sql, ARGS(name)) == NULL || value == NULL;
+		else if (names_standby && strstr(value, "replp2p") != NULL && !standby_is_named(node) &&
+				 !standby_is_possible(node))
+			is_complete = false;
+		else
+			is_complete &= setting_adopt(node, name, value);
+		if (!options.dry_run)
+			group_setting_note(node, key, name);
+	}
+	if (is_active && !is_complete)
+		pg_log_info("the node is active, but not all settings of the group are in effect: see "
+					"\"replp2p config\"; mend that, and run this command again");
+	return is_complete;
 }
 
 int

@@ -2,12 +2,14 @@
  * rejoin.c
  *	  The command rejoin, which brings back a node that has lost its state.
  *
- * The server does the work. The program logs in to another member only for an invite, for the
- * present password for peers, or to count the rows that --discard would remove.
+ * The server does the work. The program logs in to another member for an invite, for the present
+ * password for peers and the group's settings, and to count the rows that --discard would remove.
  */
 #include "postgres_fe.h"
 
 #include "commands.h"
+#include "config.h"
+#include "group_settings.h"
 #include "output.h"
 #include "password.h"
 #include "peers.h"
@@ -79,12 +81,12 @@ file_is_outdated(Session *node, Session *via)
 
 /* A backup can be older than the password for peers. */
 static void
-password_update(Session *node, Session *via, const char *dsn)
+password_update(Session *node, Session *via, Session *member, const char *dsn)
 {
 	Session *source = node;
 
 	if (file_is_outdated(node, via))
-		source = via != NULL ? via : member_find(node);
+		source = member;
 	if (source == NULL)
 		fail("Name a member in --via. The program then fetches the password from there.",
 			 "the members refuse the password for peers that this server has");
@@ -96,6 +98,8 @@ command_rejoin(void)
 {
 	Session *node = superuser_open(options.dbname);
 	Session *via = options.via != NULL ? superuser_open(options.via) : NULL;
+	Session *member;
+	const PGresult *settings;
 	const char *invite = NULL;
 	const char *dsn = NULL;
 	const char *sql;
@@ -114,11 +118,18 @@ command_rejoin(void)
 		(void) sound_node_require(via);
 		hubs_check(via, peer_dsn_override(dsn));
 	}
-	if (options.discard && !options.yes)
-		removed_rows_print(node, via != NULL ? via : member_find(node));
+	member = via != NULL ? via : member_find(node);
 	if (options.discard)
+	{
+		removed_rows_print(node, member);
 		confirmation_require("The writes that only this node has will be lost. Continue?");
-	password_update(node, via, peer_dsn_override(dsn));
+	}
+	password_update(node, via, member, peer_dsn_override(dsn));
+	if (member == NULL)
+		pg_log_warning(
+			"could not log in to a member, to fetch the settings of \"replp2p config set\"");
+	settings = member != NULL ? group_settings_read(member) : NULL;
+	(void) config_adopt(node, settings, false);
 	if (via != NULL)
 		invite = sql_change(via, "SELECT replp2p.create_invite()", NO_ARGS);
 	sql = psprintf("SELECT replp2p.rejoin(%s, %s, '%s')", via != NULL ? "$1" : "NULL",
@@ -133,7 +144,8 @@ command_rejoin(void)
 	if (strstr(result_message(result), "there is nothing to do") == NULL)
 		result_require(result);
 	ready_await(node);
-	(void) outcome_print(node, stored_column(node, "node_name"), "active");
 	unsent_warn(node);
-	return EXIT_SUCCESS;
+	if (!config_adopt(node, settings, true))
+		action_await(node, stored_column(node, "node_name"), "needs settings");
+	return outcome_print(node, stored_column(node, "node_name"), "active");
 }

@@ -209,8 +209,6 @@ removed_rows_print(const Session *node, const Session *member)
 	Count count = {.lines = makeStringInfo()};
 	const PGresult *tables;
 
-	if (options.yes)
-		return;
 	if (member == NULL)
 	{
 		pg_log_warning("could not log in to a member, to count the rows that would be removed");

@@ -13,6 +13,7 @@
 
 #include "commands.h"
 #include "files.h"
+#include "group_settings.h"
 #include "output.h"
 #include "peers.h"
 #include "settings.h"
@@ -100,11 +101,17 @@ setting_stored(Session *node, const char *name)
 }
 
 /* Before PostgreSQL 17, ALTER SYSTEM accepts only a custom setting that the session knows. */
+void
+custom_setting_store(Session *node, const char *name, const char *value_sql)
+{
+	sql_change(node, psprintf("SET %s = ''", name), NO_ARGS);
+	sql_change(node, psprintf("ALTER SYSTEM SET %s = %s", name, value_sql), NO_ARGS);
+}
+
 static void
 note_write(Session *node, const char *name, const char *value_sql)
 {
-	sql_change(node, psprintf("SET " NOTE_PREFIX "%s = ''", name), NO_ARGS);
-	sql_change(node, psprintf("ALTER SYSTEM SET " NOTE_PREFIX "%s = %s", name, value_sql), NO_ARGS);
+	custom_setting_store(node, psprintf(NOTE_PREFIX "%s", name), value_sql);
 }
 
 static void
@@ -292,6 +299,7 @@ settings_remove(Session *server)
 	bool was_ours = standby_remove(server);
 
 	workers_remove(server);
+	group_settings_forget(server);
 	sql_change_each(
 		server,
 		"SELECT format('ALTER ROLE %s RESET %I', coalesce(nullif(setrole, "

@@ -9,6 +9,8 @@
 
 /* Return the value that ALTER SYSTEM has stored for a name in lower case, or NULL. */
 const char *setting_stored(Session *node, const char *name);
+/* Run ALTER SYSTEM for a name that no library defines. value_sql can be DEFAULT. */
+void custom_setting_store(Session *node, const char *name, const char *value_sql);
 /* Store the settings that a new node lacks. If they need a restart, ask for it, and exit. */
 void settings_require(Session *node, Session *via, const char *dsn);
 /* Take back all settings of a server on which no database has the extension. */

@@ -8,13 +8,16 @@
 #include "postgres_fe.h"
 
 #include "commands.h"
+#include "config.h"
 #include "files.h"
 #include "from_copy.h"
+#include "group_settings.h"
 #include "hints.h"
 #include "output.h"
 #include "password.h"
 #include "peers.h"
 #include "remove.h"
+#include "removed_rows.h"
 #include "session.h"
 #include "settings.h"
 #include "setup.h"
@@ -260,6 +263,9 @@ join_begin(Session *node, Session *via)
 	bool is_subscriber = is_copying(via) && subscriber_is_found(node, via);
 	const char *replaced;
 
+	/* the other ways to that value have a plan, which counts */
+	if (!is_subscriber && is_copying(via) && strcmp(options.copy, "differences") == 0)
+		removed_rows_print(node, via);
 	if (is_subscriber && strcmp(options.copy, "everything") == 0)
 		options.copy = "differences";
 	join_check(node, via);
@@ -286,13 +292,18 @@ command_add(void)
 {
 	Session *node = superuser_require(session_open(options.dbname));
 	Session *via = superuser_open(options.via);
+	const PGresult *settings;
 
 	(void) sound_node_require(via);
+	settings = group_settings_read(via);
 	hubs_check(via, peer_dsn_override(""));
 	if (!copy_adopt(node, via) && !is_created(node, via))
 		join_begin(node, via);
+	(void) config_adopt(node, settings, false);
 	ready_await(node);
 	subscriber_finish(node, via);
+	if (!config_adopt(node, settings, true))
+		action_await(node, options.name, "needs settings");
 	if (node_column(options.dry_run ? via : node, "term") != NULL)
 		candidate_prepare(node);
 	roles_report(node);

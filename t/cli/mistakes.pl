@@ -116,6 +116,51 @@ cases([],
 		is(having($g, 'no_such_library'), '', 'Ctrl-C does not leave its value');
 	},
 
+	'add and rejoin give a node what config has changed, and no other setting' => sub {
+		my $g = Replp2p->group([qw(a b)], conf => "max_wal_senders = 6\n");
+		my $values = q{SELECT string_agg(setting, ' ' ORDER BY name) FROM pg_settings
+			WHERE name IN ('geqo_effort', 'geqo_threshold', 'replp2p.minority_writes', 'synchronous_standby_names')};
+
+		$g->set('a', 'geqo_threshold', 20);
+		program_like(on($g, 'a', qw(config set geqo_effort 7)), 0, qr/b:\ in\ effect/x, 'a setting from before the backup');
+		backup($g, 'restored', 'b');
+		program_like(on($g, 'a', 'config', @$_), 0, qr/b:\ in\ effect/x, "@$_")
+		  foreach [qw(reset geqo_effort)], [qw(set replp2p.minority_writes reject)], [qw(set synchronous_standby_names replp2p)];
+
+		$g->add_cluster('c', conf => "max_wal_senders = 6\n");
+		program_like(on($g, 'c', qw(add --name c --via), $g->node('a')->connstr('postgres'), '--peer-dsn', $g->dsn_of('c')),
+			0, qr/minority_writes.*synchronous_standby_names.*active/sx, 'add names the settings');
+		is($g->sql('c', $values), '5 12 reject replp2p', 'the new node has them');
+
+		$g->node('b')->stop;
+		$g->{nodes}{b} = delete $g->{nodes}{restored};
+		start($g, 'b');
+		program_like(on($g, 'b', 'rejoin', '--peer-dsn', 'port=' . $g->node('b')->port), 0, qr/"b"\ is\ active/x, 'rejoin');
+		is($g->sql('b', $values), '5 12 reject replp2p', 'so has a node from a backup, which loses what was reset');
+	},
+
+	'The password for peers counts before others that are not meant for their role' => sub {
+		my $g = group_with_password();
+
+		unlink password_file('a');
+		append_to_file(password_file('a'), "127.0.0.1:*:*:*:admin\r\n*:*:*:peer:first");
+		chmod 0600, password_file('a');
+		$g->node('b')->stop;
+		{
+			local $ENV{PGPASSWORD} = 'admin';
+			start($g, 'b');
+		}
+		$g->up('b');
+		is($g->sql($_, 'SELECT * FROM replp2p.verify()'), '', "$_ logs in to the other node") foreach $g->names;
+	},
+
+	'status keeps long names distinct' => sub {
+		my @names = map { "postgres$_.example.com" } 1, 2;
+		my $g = Replp2p->group(\@names);
+
+		program_like(on($g, $names[0], 'status'), 0, qr/postgres1[.]exa~.*postgres2[.]exa~/sx, 'they lose their common end');
+	},
+
 	'No command changes another node from a copy for staging' => sub {
 		my $g = group_with_password();
 
@@ -149,7 +194,7 @@ cases([],
 		program_like(on($g, 'new', @add, '--yes'), 1, qr/has another password/, 'a password that did not come with the backup');
 		like(slurp_file(password_file('new')), qr/of another group/, 'stays');
 		password_store('new', 'first');
-		program_like(on($g, 'new', @add, '--yes'), 0, qr/"new" is active/, 'add');
+		program_like(on($g, 'new', @add, '--yes'), 0, qr/removes 3 rows.*"new" is active/s, 'add, which also counts if it does not ask');
 
 		$g->node('b')->stop;
 		$g->{nodes}{b} = delete $g->{nodes}{restored};
