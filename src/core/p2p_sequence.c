@@ -54,8 +54,14 @@
  * which the sequence starts. That moves whole shares of the least step, in which no range changes
  * its place.
  *
- * A sequence with CYCLE repeats its values anyway, unless it has so many that it never comes to its
- * end. A sequence with few values does not have enough for all nodes. Neither is divided.
+ * These are the usual sequences. Any other one needs a record of the user's definition, which all
+ * nodes store. It is divided in one of two ways:
+ *
+ *	  with a block	like a pool, so an ORM finds its increment. The block is the first one above, or
+ *					one that begins at the position of the sequence
+ *	  without one	the increment is multiplied by the step. For INCREMENT 10, the values 1 to 10
+ *					belong to number 0, 11 to 20 to number 1, and so on. That depends on neither the
+ *					position nor the limits. With CYCLE, MINVALUE is the node's first value
  */
 #include "p2p_sequence.h"
 
@@ -79,14 +85,12 @@
 /* A part of a block has room for at least this many increments. */
 #define LEAST_POOLS 128
 
-/* Values first + 1 to first + P2P_NUMBERS * part are divided among the numbers. */
-typedef struct Block
-{
-	int64_t first;
-	int64_t part;
-} Block;
+/* A part of a block of its own has room for two increments, and for the margins. */
+#define LEAST_OWN_POOLS 4
+/* The least part for a new pool: its block has half a billion values. */
+#define LEAST_NEW_PART ((int64_t) 1 << 19)
 
-static const Block blocks[] = {
+static const P2pPoolBlock blocks[] = {
 	{0, (int64_t) 1 << 21},
 	{(int64_t) 1 << 47, (int64_t) 1 << 37},
 };
@@ -147,7 +151,7 @@ modulo(int64_t v, int64_t m)
 }
 
 /* Return the block of a pool that has a given value. */
-static const Block *
+static const P2pPoolBlock *
 block_of(int64_t value)
 {
 	return &blocks[value > INT32_MAX];
@@ -163,11 +167,13 @@ pool_align(int64_t min, int64_t start, int64_t increment)
 bool
 p2p_sequence_is_range(const P2pSequence *sequence)
 {
-	const Block *block = block_of(sequence->min);
+	const P2pPoolBlock *block = block_of(sequence->min);
 	int64_t before; /* both relative to the block */
 	int64_t end;
 	int64_t size;
 
+	if (sequence->first.record.increment != 0)
+		return p2p_sequence_is_recorded(sequence) && sequence->first.record.block.part != 0;
 	if (wraps(sequence, 1, sequence->type_max) || sequence->increment < 2 ||
 		sequence->increment > blocks[0].part / LEAST_POOLS || sequence->min < 1 ||
 		sequence->max > block->first + P2P_NUMBERS * block->part)
@@ -190,16 +196,32 @@ is_pool(const P2pSequence *sequence)
 		   sequence->type_max >= INT32_MAX;
 }
 
+/* Return whether a user's definition can be restored from the divided one. */
+static bool
+is_usual(const P2pSequence *sequence)
+{
+	if (is_descending(sequence) ? wraps(sequence, sequence->min, sequence->start)
+								: wraps(sequence, sequence->start, sequence->max))
+		return false;
+	if (sequence->increment > 1)
+		return is_pool(sequence);
+	if (sequence->increment == 1)
+		return sequence->min >= sequence->type_min + 2 * DIVIDED_SHIFT &&
+			   sequence->min != 1 + DIVIDED_SHIFT && sequence->start <= sequence->max - P2P_NUMBERS;
+	return sequence->increment == -1 && sequence->max <= sequence->type_max - 2 * DIVIDED_SHIFT &&
+		   sequence->max != -1 - DIVIDED_SHIFT && sequence->start >= sequence->min + P2P_NUMBERS;
+}
+
 /* Return the definition of a user's pool for a node. */
 static P2pSequence
-pool_divide(const P2pSequence *pool, uint32_t number, uint32_t step)
+pool_divide(const P2pSequence *pool, const P2pPoolBlock *block, uint32_t number, uint32_t step)
 {
-	const Block *block = block_of(pool->start);
 	P2pSequence result = *pool;
 	int64_t before = block->first + p2p_numbers_place(number ^ pool->first.swap) * block->part;
 
 	/* the first range needs no margin below it */
-	result.min = before == 0 ? 1 : before + 1 + pool->increment;
+	result.min =
+		before == pool->first.record.block.first ? before + 1 : before + 1 + pool->increment;
 	result.max = before + P2P_NUMBERS / step * block->part - pool->increment + 1;
 	result.start = pool->start >= result.min && pool->start <= result.max
 					   ? pool->start
@@ -211,7 +233,7 @@ pool_divide(const P2pSequence *pool, uint32_t number, uint32_t step)
 static uint32_t
 swap_choose(int64_t value, uint32_t number)
 {
-	const Block *block = block_of(value);
+	const P2pPoolBlock *block = block_of(value);
 	int64_t part = value > block->first ? (value - block->first - 1) / block->part : 0;
 
 	return (p2p_numbers_place(part < P2P_NUMBERS ? (uint32_t) part : 0) ^ number) %
@@ -243,7 +265,7 @@ p2p_first_ids_choose(const P2pSequence *user, int64_t position, uint32_t number)
 {
 	P2pFirstIds first;
 
-	if (!p2p_sequence_can_be_divided(user))
+	if (!is_usual(user))
 		return (P2pFirstIds) {0};
 	first = first_ids_from(user, user->start);
 	if (first.exist && p2p_sequence_is_after(user, position, p2p_sequence_middle(user, first.last)))
@@ -345,17 +367,20 @@ first_ids_skip(const P2pSequence *sequence, int64_t from)
  * Recognize a divided sequence by its increment and its limits.
  *
  * A user's own definition can have an increment that equals a step, too. But we assume that it does
- * not also have an unusual limit on the side where the sequence begins.
+ * not also have an unusual limit on the side where the sequence begins, far from its start.
  */
 bool
 p2p_sequence_is_divided(const P2pSequence *sequence)
 {
 	int64_t step = is_descending(sequence) ? -(sequence->increment + 1) + 1 : sequence->increment;
 
+	if (sequence->first.record.increment != 0)
+		return p2p_sequence_is_recorded(sequence);
 	if (p2p_sequence_is_range(sequence) || p2p_first_ids_are_held(sequence))
 		return true;
 	if (wraps(sequence, sequence->min, sequence->max) || step < P2P_NUMBERS_LEAST_STEP ||
-		step > P2P_NUMBERS || (step & (step - 1)) != 0)
+		step > P2P_NUMBERS || (step & (step - 1)) != 0 ||
+		distance(sequence, begin_of(sequence), sequence->start) < DIVIDED_SHIFT)
 		return false;
 	return is_descending(sequence) ? sequence->max != -1 && sequence->max != sequence->type_max
 								   : sequence->min != 1 && sequence->min != sequence->type_min;
@@ -364,16 +389,151 @@ p2p_sequence_is_divided(const P2pSequence *sequence)
 bool
 p2p_sequence_can_be_divided(const P2pSequence *sequence)
 {
-	if (is_descending(sequence) ? wraps(sequence, sequence->min, sequence->start)
-								: wraps(sequence, sequence->start, sequence->max))
-		return false;
-	if (sequence->increment > 1)
-		return is_pool(sequence);
-	if (sequence->increment == 1)
-		return sequence->min >= sequence->type_min + 2 * DIVIDED_SHIFT &&
-			   sequence->min != 1 + DIVIDED_SHIFT && sequence->start <= sequence->max - P2P_NUMBERS;
-	return sequence->increment == -1 && sequence->max <= sequence->type_max - 2 * DIVIDED_SHIFT &&
-		   sequence->max != -1 - DIVIDED_SHIFT && sequence->start >= sequence->min + P2P_NUMBERS;
+	return sequence->first.record.increment != 0 || is_usual(sequence);
+}
+
+/* Return the distance between two values. It fits if the sequence has values. */
+static int64_t
+increment_size(const P2pSequence *sequence)
+{
+	return is_descending(sequence) ? -sequence->increment : sequence->increment;
+}
+
+bool
+p2p_sequence_has_values(const P2pSequence *user, uint32_t n)
+{
+	const int64_t greatest = INT64_MAX / (2 * P2P_NUMBERS);
+	int64_t from = user->cycle ? begin_of(user) : user->start;
+
+	return user->increment <= greatest && user->increment >= -greatest &&
+		   distance(user, from, p2p_sequence_end(user)) / (uint64_t) increment_size(user) >= n - 1;
+}
+
+static bool
+block_fits(const P2pPoolBlock *block, const P2pSequence *user)
+{
+	int64_t last = block->first + P2P_NUMBERS * block->part - 1;
+
+	return user->increment > 1 && user->increment <= block->part / LEAST_OWN_POOLS &&
+		   user->min <= block->first + 1 && user->max >= last && user->start <= last;
+}
+
+P2pPoolBlock
+p2p_pool_block_choose(const P2pSequence *user, int64_t position, bool is_new)
+{
+	const int64_t half_of_range = blocks[0].part * (P2P_NUMBERS / P2P_NUMBERS_LEAST_STEP / 2);
+	/* its columns are probably integers, as long as its values are */
+	const int64_t ends[] = {user->max < INT32_MAX ? user->max : INT32_MAX, user->max};
+
+	if (position < 1 ||
+		(is_usual(user) && (is_new || position < half_of_range || position > INT32_MAX)))
+		return (P2pPoolBlock) {0};
+	for (int i = 0; i < 2; i++)
+	{
+		P2pPoolBlock block = {position - 1, (ends[i] - position) / P2P_NUMBERS};
+
+		if (block.part > blocks[1].part)
+			block.part = blocks[1].part;
+		if (block.part > (is_new ? LEAST_NEW_PART : 0) && block_fits(&block, user))
+			return block;
+	}
+	return (P2pPoolBlock) {0};
+}
+
+/* A user has set the increment of a divided sequence, which still has the shifted limit. */
+static void
+shift_remove(P2pSequence *user)
+{
+	if (!is_descending(user) && user->min == 1 - DIVIDED_SHIFT)
+		user->min = 1;
+	if (is_descending(user) && user->max == -1 + DIVIDED_SHIFT)
+		user->max = -1;
+}
+
+P2pRecord
+p2p_sequence_record(const P2pSequence *sequence)
+{
+	P2pSequence user = *sequence;
+	P2pPoolBlock block = user.first.record.block;
+
+	if (user.start >= 1 || is_descending(&user))
+		shift_remove(&user);
+	if (!block_fits(&block, &user))
+	{
+		if (is_usual(&user))
+			return (P2pRecord) {0};
+		block = block_fits(&blocks[0], &user) ? blocks[0] : (P2pPoolBlock) {0};
+	}
+	return (P2pRecord) {user.increment, user.start, user.min, user.max, block};
+}
+
+bool
+p2p_sequence_is_recorded(const P2pSequence *sequence)
+{
+	const P2pRecord *record = &sequence->first.record;
+
+	return record->increment != 0 && (sequence->increment != record->increment ||
+									  (record->block.part != 0 && (sequence->min != record->min ||
+																   sequence->max != record->max)));
+}
+
+bool
+p2p_pool_keeps_ranges(const P2pSequence *range, const P2pSequence *user)
+{
+	const P2pPoolBlock *block =
+		range->first.record.increment != 0 ? &range->first.record.block : block_of(range->min);
+	P2pRecord then = p2p_sequence_record(user);
+
+	return then.increment == 0 ? user->increment > 1 && range->first.record.increment == 0
+							   : then.block.first == block->first && then.block.part == block->part;
+}
+
+/* Return the first value from `from` on that is `own` modulo m, or the end of the type. */
+static int64_t
+own_value(const P2pSequence *user, int64_t from, int64_t own, int64_t m)
+{
+	int64_t ahead = modulo(own - modulo(from, m), m);
+	uint64_t n = (uint64_t) (is_descending(user) ? modulo(-ahead, m) : ahead);
+
+	return n <= distance(user, from, type_end(user)) ? value_after(user, from, n) : type_end(user);
+}
+
+/* A node that has no value gets a later end, to which p2p_sequence_next() does not lead. */
+static P2pSequence
+increment_multiply(const P2pSequence *user, uint32_t number, uint32_t step)
+{
+	int64_t size = increment_size(user);
+	int64_t own = modulo(modulo(user->start, size) - 1, size) + 1 + number * size;
+	int64_t begin =
+		user->cycle ? own_value(user, begin_of(user), own, size * step) : begin_of(user);
+	int64_t end = p2p_sequence_end(user);
+	P2pSequence result = *user;
+
+	result.increment *= step;
+	result.start = own_value(user, user->start, own, size * step);
+	if (user->cycle && p2p_sequence_is_after(user, result.start, end))
+		result.start = begin;
+	if (p2p_sequence_is_after(user, result.start, end))
+		end = result.start;
+	if (begin == end && end != type_end(user))
+		end = value_after(user, end, 1);
+	return with_limits(result, begin, end);
+}
+
+static P2pSequence
+recorded_divide(const P2pSequence *sequence, uint32_t number, uint32_t step)
+{
+	const P2pRecord *record = &sequence->first.record;
+	P2pSequence user = *sequence;
+
+	user.increment = record->increment;
+	user.start = record->start;
+	user.min = record->min;
+	user.max = record->max;
+	if (step == 1)
+		return user;
+	return record->block.part != 0 ? pool_divide(&user, &record->block, number, step)
+								   : increment_multiply(&user, number, step);
 }
 
 /* Return the user's definition of a divided sequence. */
@@ -423,18 +583,17 @@ user_definition(const P2pSequence *sequence)
 P2pSequence
 p2p_sequence_divide(const P2pSequence *sequence, uint32_t number, uint32_t step)
 {
-	P2pSequence result = user_definition(sequence);
-	bool descending = is_descending(&result);
+	bool descending = is_descending(sequence);
+	P2pSequence result;
 
-	/* a user has set the increment of a divided sequence, which still has the shifted limit */
-	if (!descending && result.min == 1 - DIVIDED_SHIFT)
-		result.min = 1;
-	if (descending && result.max == -1 + DIVIDED_SHIFT)
-		result.max = -1;
+	if (sequence->first.record.increment != 0)
+		return recorded_divide(sequence, number, step);
+	result = user_definition(sequence);
+	shift_remove(&result);
 	if (step == 1)
 		return result;
 	if (is_pool(&result))
-		return pool_divide(&result, number, step);
+		return pool_divide(&result, block_of(result.start), number, step);
 	result.first.start = result.start;
 	result.first.end = p2p_sequence_end(&result);
 	result.start = first_ids_skip(&result, result.start);
@@ -456,7 +615,8 @@ p2p_sequence_divide(const P2pSequence *sequence, uint32_t number, uint32_t step)
 bool
 p2p_sequence_next(const P2pSequence *sequence, int64_t from, int64_t *value)
 {
-	int64_t step = sequence->increment < 0 ? -sequence->increment : sequence->increment;
+	const P2pRecord *record = &sequence->first.record;
+	int64_t step = increment_size(sequence);
 	int64_t offset;
 
 	if (step > 1)
@@ -481,5 +641,5 @@ p2p_sequence_next(const P2pSequence *sequence, int64_t from, int64_t *value)
 			return false;
 		*value = from + offset;
 	}
-	return true;
+	return record->increment == 0 || (*value >= record->min && *value <= record->max);
 }

@@ -17,7 +17,25 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* What all nodes know about the first ids of a sequence. Its definition does not tell this. */
+/* The values first + 1 to first + P2P_NUMBERS * part of a pool are divided among the numbers. */
+typedef struct P2pPoolBlock
+{
+	int64_t first;
+	int64_t part; /* 0: there is no block */
+} P2pPoolBlock;
+
+/* The user's definition of a sequence, if it cannot be computed from the divided one. */
+typedef struct P2pRecord
+{
+	int64_t increment; /* 0: no definition is recorded; there can still be a block */
+	int64_t start;
+	int64_t min;
+	int64_t max;
+	P2pPoolBlock block;
+} P2pRecord;
+
+/* What all nodes know about a sequence, such as its first ids. Its definition does not tell this.
+ */
 typedef struct P2pFirstIds
 {
 	bool exist;    /* only with increment 1 or -1; the next three fields need this */
@@ -25,6 +43,7 @@ typedef struct P2pFirstIds
 	int64_t start; /* the user's START */
 	int64_t end;   /* the user's MAXVALUE, or MINVALUE if the sequence descends */
 	uint32_t swap; /* in a pool, number n has the range of number n ^ swap */
+	P2pRecord record;
 } P2pFirstIds;
 
 /* The definition of a sequence, as in pg_sequence. */
@@ -53,12 +72,25 @@ bool p2p_sequence_is_divided(const P2pSequence *sequence);
 bool p2p_sequence_is_range(const P2pSequence *sequence);
 
 /*
- * Can the nodes divide the values of a sequence among them? This requires a user's definition
- * with enough values, and far more with CYCLE. An increment above 1 also requires the default
- * limits, and an increment below -1 is not supported. A sequence that cannot be divided is left
- * unchanged.
+ * Return whether p2p_sequence_divide() can divide a user's definition. It must have a record, or be
+ * a usual one: with many values, far more with CYCLE, no increment below -1, and the default limits
+ * if its increment is above 1.
  */
 bool p2p_sequence_can_be_divided(const P2pSequence *sequence);
+/* Return whether a user's definition has at least n values that the nodes could share. */
+bool p2p_sequence_has_values(const P2pSequence *user, uint32_t n);
+/* Return the record with which a user's definition can be divided. A usual one gets none. */
+P2pRecord p2p_sequence_record(const P2pSequence *user);
+/* Return whether a definition is divided according to its record. */
+bool p2p_sequence_is_recorded(const P2pSequence *sequence);
+
+/*
+ * Return a block that begins at the position of a user's pool, or none if the pool needs none or
+ * is too small. is_new: setval() may still move it, so the ranges must be large.
+ */
+P2pPoolBlock p2p_pool_block_choose(const P2pSequence *user, int64_t position, bool is_new);
+/* Return whether the nodes keep their ranges if a divided pool gets this user's definition. */
+bool p2p_pool_keeps_ranges(const P2pSequence *range, const P2pSequence *user);
 
 /*
  * Return the definition with which a sequence generates only the values of one node. number and

@@ -86,6 +86,7 @@
 #include "sequences/commands.h"
 #include "sequences/created.h"
 #include "sequences/first_limits.h"
+#include "sequences/keys.h"
 #include "sequences/led.h"
 #include "server/compat_executor.h"
 #include "server/compat_planner.h"
@@ -509,6 +510,7 @@ subjects_xact_event(XactEvent event)
 		rp_created_commit(rp_outgoing_count() > 0);
 		if (rp_outgoing_count() > 0)
 			rp_first_limits_commit();
+		rp_keys_commit(rp_outgoing_count() > 0);
 	}
 	/*
 	 * The server empties temporary tables after this callback, and their indexes can call

@@ -106,7 +106,7 @@ test_sequence_definition_of_the_user_is_restored(void **state)
 }
 
 static void
-test_sequence_others_are_left_alone(void **state)
+test_sequence_others_need_a_record(void **state)
 {
 	P2pSequence limited = pool;
 	P2pSequence circle = serial;
@@ -364,6 +364,73 @@ test_sequence_first_ids_belong_to_the_creator(void **state)
 	}
 }
 
+/* Let all nodes draw all their values, twice with CYCLE. An ORM uses the values in between, too. */
+static void
+recorded_check(P2pSequence user, uint32_t step)
+{
+	static uint16_t drawn_by[UINT16_MAX + 1];
+	int64_t size = user.increment < 0 ? -user.increment : user.increment;
+
+	memset(drawn_by, 0, sizeof(drawn_by));
+	user.first.record = p2p_sequence_record(&user);
+	assert_true(p2p_sequence_can_be_divided(&user) && !p2p_sequence_is_divided(&user));
+	for (uint32_t number = 0; number < step; number++)
+	{
+		Node node = {p2p_sequence_divide(&user, number, step)};
+		P2pSequence restored = p2p_sequence_divide(&node.sequence, 0, 1);
+		int64_t value;
+
+		assert_true(p2p_sequence_is_divided(&node.sequence) &&
+					node.sequence.min < node.sequence.max);
+		assert_true(node.sequence.start >= node.sequence.min &&
+					node.sequence.start <= node.sequence.max);
+		assert_same(&restored, &user);
+		node_move(&node, user.start);
+		for (int round = 0; round <= user.cycle; round++)
+		{
+			while (node_draw(&node, &value))
+			{
+				assert_true(round == 1 || (value >= user.min && value <= user.max));
+				for (int64_t i = 0; i < size; i++)
+				{
+					uint16_t *by = &drawn_by[(uint16_t) (value + i)];
+
+					assert_true(*by == 0 || *by == number + 1);
+					*by = (uint16_t) (number + 1);
+				}
+			}
+			node.position = user.increment < 0 ? node.sequence.max : node.sequence.min;
+		}
+	}
+}
+
+static void
+test_sequence_recorded_values_of_all_nodes_differ(void **state)
+{
+	static const int64_t definitions[][5] = {
+		{1, 1, 1, 9999, true},         {9990, 1, 1, 9999, true},    {1, 1, 1, 20, false},
+		{1, 1, 1, 20, true},           {-1, -7, -30000, -1, false}, {100, 10, 0, 30000, false},
+		{5, -3, -9000, 50, true},      {1, 2, 1, 30000, true},      {1, 1, INT16_MIN, 5000, false},
+		{1000, 4, 1000, 30000, false},
+	};
+
+	(void) state;
+	for (size_t i = 0; i < sizeof(definitions) / sizeof(definitions[0]); i++)
+	{
+		const int64_t *d = definitions[i];
+		P2pSequence user = {d[0], d[1], d[2], d[3], INT16_MIN, INT16_MAX, d[4] != 0};
+
+		for (uint32_t step = P2P_NUMBERS_LEAST_STEP; step <= P2P_NUMBERS; step *= 4)
+		{
+			P2pSequence with_block = user;
+
+			with_block.first.record.block = p2p_pool_block_choose(&user, user.start + 500, false);
+			recorded_check(user, step);
+			recorded_check(with_block, step);
+		}
+	}
+}
+
 static void
 test_sequence_first_ids_suit_the_type(void **state)
 {
@@ -436,7 +503,8 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_sequence_values_of_all_nodes_differ),
 		cmocka_unit_test(test_sequence_definition_of_the_user_is_restored),
-		cmocka_unit_test(test_sequence_others_are_left_alone),
+		cmocka_unit_test(test_sequence_others_need_a_record),
+		cmocka_unit_test(test_sequence_recorded_values_of_all_nodes_differ),
 		cmocka_unit_test(test_sequence_next_value_is_the_nodes_own),
 		cmocka_unit_test(test_sequence_pools_of_all_nodes_differ),
 		cmocka_unit_test(test_sequence_pool_keeps_its_values),

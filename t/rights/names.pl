@@ -62,7 +62,7 @@ cases([qw(a b)],
 			CREATE ROLE mallory LOGIN; GRANT CREATE ON DATABASE postgres TO mallory; GRANT CREATE ON SCHEMA public TO mallory;
 			CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'admin'); GRANT INSERT ON t TO mallory;
 			SET ROLE mallory;
-			CREATE SCHEMA m; CREATE TYPE e AS ENUM ('x'); CREATE SEQUENCE loot AS int CYCLE;
+			CREATE SCHEMA m; CREATE TYPE e AS ENUM ('x'); CREATE SEQUENCE loot MAXVALUE 1000 CYCLE;
 			CREATE DOMAIN evil AS e
 				CHECK (query_to_xml($$SELECT setval('public.loot', count(*)) FROM pg_authid$$, true, true, '') IS NOT NULL);
 			CREATE TABLE m.t (id int PRIMARY KEY) PARTITION BY LIST (id);
@@ -153,7 +153,7 @@ cases([qw(a b)],
 		$g->ddl(<<~'SQL');
 			CREATE ROLE mallory LOGIN; GRANT CREATE ON DATABASE postgres TO mallory;
 			SET ROLE mallory;
-			CREATE SCHEMA m; CREATE SEQUENCE m.loot AS int CYCLE; CREATE TYPE m.color AS ENUM ('red'); CREATE DOMAIN m.number AS int;
+			CREATE SCHEMA m; CREATE SEQUENCE m.loot MAXVALUE 1000 CYCLE; CREATE TYPE m.color AS ENUM ('red'); CREATE DOMAIN m.number AS int;
 			CREATE FUNCTION m.plus(int, int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT $1 + $2';
 			CREATE OPERATOR m.+ (leftarg = int, rightarg = int, function = m.plus);
 			CREATE TABLE m.given (id int PRIMARY KEY, x int);

@@ -271,7 +271,7 @@ $g->sync;
 $g->same('uneven', 'and after ids that are greater than the restored value');
 
 # Some sequences cannot be divided among the nodes.
-my (undef, undef, $warning) = $g->node('a')->psql('postgres', 'CREATE SEQUENCE pool INCREMENT BY 50 MAXVALUE 100000');
+my (undef, undef, $warning) = $g->node('a')->psql('postgres', 'CREATE SEQUENCE pool INCREMENT BY 50 MAXVALUE 10000');
 like($warning, qr/WARNING:  all nodes generate the same values of sequence "pool"/, 'a sequence that all nodes use alike');
 
 #

@@ -87,7 +87,7 @@ cases([qw(a b)], { conf => "replp2p.dead_after = 1\n" },
 		$g->ddl(<<~'SQL');
 			CREATE ROLE mallory LOGIN; GRANT CREATE ON DATABASE postgres TO mallory; GRANT CREATE ON SCHEMA public TO mallory;
 			SET ROLE mallory;
-			CREATE SCHEMA app; CREATE SCHEMA m; CREATE SEQUENCE m.s; CREATE SEQUENCE loot AS int CYCLE; CREATE SEQUENCE low;
+			CREATE SCHEMA app; CREATE SCHEMA m; CREATE SEQUENCE m.s; CREATE SEQUENCE loot MAXVALUE 1000 CYCLE; CREATE SEQUENCE low;
 			CREATE VIEW m.t
 				AS SELECT length(query_to_xml($$SELECT setval('public.loot', count(*)) FROM pg_authid$$, true, true, '')::text) id;
 			CREATE TYPE span AS RANGE (subtype = text);

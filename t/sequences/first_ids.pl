@@ -227,7 +227,7 @@ cases([qw(a b)], { schema => $DRAWN },
 		is($g->sql('a', 'SELECT count(*), count(DISTINCT (name, value)) FROM drawn'), '3300|3300', 'no value is repeated');
 		$g->sql('b', 'ALTER SEQUENCE s MAXVALUE 100 RESTART');
 		$g->sync;
-		is(join(' ', $g->sql_all(q{SELECT nextval('s')})), '1 1', 'a sequence can become too small to be divided');
+		is(join(' ', $g->sql_all(q{SELECT nextval('s')})), '1 9', 'a small sequence stays divided if it fills a key');
 		$g->ddl('DROP TABLE t; DROP SEQUENCE s, by_a, by_b');
 	},
 

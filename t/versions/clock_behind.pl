@@ -24,7 +24,7 @@ CREATE TABLE inbox (id int PRIMARY KEY, v text, answered int DEFAULT 0);
 CREATE TABLE gone (id int PRIMARY KEY, v text);
 CREATE TABLE traffic (id int PRIMARY KEY, n int);
 CREATE TABLE probe (id uuid PRIMARY KEY);
-CREATE SEQUENCE mine MAXVALUE 1000000 CYCLE; -- nodes do not divide the values of such a sequence
+CREATE UNLOGGED SEQUENCE mine MAXVALUE 1000000 CYCLE; -- nodes do not divide the values of such a sequence
 CREATE TABLE answers (deleted int, inserted int, updated int);
 CREATE TABLE raw (id int PRIMARY KEY, v text);
 INSERT INTO gone SELECT x, 'old' FROM generate_series(1, $ROWS) x;

@@ -19,6 +19,7 @@
 #include "sequences/divide.h"
 #include "sequences/first_table.h"
 #include "sequences/marks.h"
+#include "sequences/unusual.h"
 
 typedef struct Position
 {
@@ -55,6 +56,8 @@ rp_alone_continue(const List *positions)
 	const ListCell *cell;
 
 	rp_sequences_restore();
+	foreach(cell, rp_sequences_find(NIL))
+		rp_unusual_forget(lfirst_oid(cell));
 	foreach(cell, positions)
 	{
 		const Position *position = lfirst(cell);

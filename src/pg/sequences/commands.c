@@ -39,10 +39,12 @@
 #include "sequences/first_held.h"
 #include "sequences/first_limits.h"
 #include "sequences/first_table.h"
+#include "sequences/keys.h"
 #include "sequences/led_table.h"
 #include "sequences/like.h"
 #include "sequences/numbers.h"
 #include "sequences/setval.h"
+#include "sequences/unusual.h"
 #include "support/own_lock.h"
 #include "support/settings.h"
 
@@ -81,7 +83,10 @@ rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, int su
 		class_id == RelationRelationId && sub_id == 0)
 		relation_note(&touched, object_id);
 	if (access == OAT_POST_CREATE)
+	{
 		rp_first_limits_note(class_id, object_id, sub_id);
+		rp_keys_note(class_id, object_id, sub_id);
+	}
 }
 
 void
@@ -97,6 +102,7 @@ rp_sequences_xact_event(XactEvent event)
 		rp_fill_reset();
 		rp_first_limits_reset();
 		rp_first_table_reset();
+		rp_keys_reset();
 	}
 }
 
@@ -162,9 +168,16 @@ sequences_define(const List *sequences)
 {
 	uint32 number;
 	uint32 step;
+	const ListCell *cell;
 
 	if (sequences == NIL || !rp_numbers_own(&number, &step))
 		return;
+	foreach(cell, sequences)
+	{
+		/* otherwise a superuser may be giving each node its own limits */
+		if (rp_in_worker || rp_replicate_ddl || list_member_oid(opened, lfirst_oid(cell)))
+			rp_unusual_record(lfirst_oid(cell));
+	}
 	defining = true;
 	PG_TRY();
 	{
@@ -177,7 +190,7 @@ sequences_define(const List *sequences)
 	}
 	PG_END_TRY();
 	if (!rp_in_worker && rp_replicate_ddl)
-		rp_sequences_warn(sequences);
+		rp_unusual_check(sequences);
 }
 
 /*
@@ -192,7 +205,8 @@ is_almost_used(Oid relation)
 	bool called;
 
 	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_range(&sequence) ||
-		sequence.max > PG_INT32_MAX)
+		sequence.max > PG_INT32_MAX ||
+		p2p_sequence_divide(&sequence, 0, 1).max != sequence.type_max)
 		return false;
 	rp_sequence_state(relation, &last, &called);
 	return rp_sequence_used_percent(&sequence, last) >= ALMOST_USED;
@@ -212,6 +226,7 @@ options_read(const AlterSeqStmt *statement, RpSequenceChange *change, Oid *type)
 		DefElem *option = lfirst(cell);
 		bool is_min = strcmp(option->defname, "minvalue") == 0;
 		bool is_max = strcmp(option->defname, "maxvalue") == 0;
+		bool is_start = strcmp(option->defname, "start") == 0;
 
 		if (strcmp(option->defname, "restart") == 0)
 			restart = option;
@@ -223,11 +238,15 @@ options_read(const AlterSeqStmt *statement, RpSequenceChange *change, Oid *type)
 			change->min = defGetInt64(option);
 		else if (is_max && option->arg != NULL)
 			change->max = defGetInt64(option);
+		else if (is_start)
+			change->start = defGetInt64(option);
 		else if (strcmp(option->defname, "cycle") == 0)
 			change->cycles = defGetBoolean(option);
 		change->sets_min |= is_min && option->arg != NULL;
-		change->sets_limits |= is_min || is_max || strcmp(option->defname, "start") == 0;
+		change->sets_start |= is_start;
+		change->sets_limits |= is_min || is_max || is_start;
 	}
+	change->sets_type = OidIsValid(*type);
 	if (*type == INT2OID || *type == INT4OID)
 	{
 		change->min = Max(change->min, *type == INT2OID ? PG_INT16_MIN : PG_INT32_MIN);
@@ -297,6 +316,7 @@ alter_prepare(PlannedStmt *pstmt)
 	}
 	resumes |= !change.restarts && rp_sequence_has_ended(relation);
 	rp_sequence_undivide_for_alter(relation, &change);
+	rp_unusual_forget(relation);
 	if (rp_in_worker)
 		rp_sequence_fit(relation, &change);
 	return result;

@@ -32,6 +32,7 @@
 #include "sequences/led_table.h"
 #include "sequences/marks.h"
 #include "sequences/numbers.h"
+#include "sequences/unusual.h"
 #include "support/settings.h"
 
 /* The number of values in a node's range of a pool, at the usual step. */
@@ -153,12 +154,14 @@ rp_created_commit(bool is_sent)
 		rp_first_ids_claim(lfirst_oid(cell), number);
 	}
 	rp_catalog_close(&catalog);
+	foreach(cell, sequences)
+		rp_unusual_record(lfirst_oid(cell));
 	if ((divided = rp_first_ids_omit(sequences)) != NIL)
 		rp_sequences_divide(divided, number, step, false);
 	rp_positions_skip(sequences);
 	XactReadOnly = read_only;
 	if (!rp_in_worker)
-		rp_sequences_warn(sequences);
+		rp_unusual_check(sequences);
 }
 
 bool

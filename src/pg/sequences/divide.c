@@ -4,7 +4,7 @@
  *
  * All permanent sequences are changed, whether or not a table uses them, also those of extensions.
  * The definition itself shows whether this extension has changed it (p2p_sequence.c). Only the
- * first ids need a table (first_table.c).
+ * first ids and unusual definitions need a table (first_table.c).
  *
  * A pool is a sequence with an increment above 1. Each node gets its own range of a pool's values.
  * An application may use a pool without a column default, so this file searches other columns for
@@ -97,7 +97,7 @@ rp_sequence_read(Oid relation, P2pSequence *sequence)
 	ReleaseSysCache(tuple);
 	/* the commits of a leader read whole sequences, which usually need no lookup */
 	sequence->first = (P2pFirstIds) {0};
-	if (p2p_sequence_is_divided(sequence) ||
+	if (sequence->increment > 1 || sequence->increment < -1 ||
 		(sequence->increment == 1 && sequence->max != sequence->type_max) ||
 		(sequence->increment == -1 && sequence->min != sequence->type_min))
 		sequence->first = rp_first_table_read(relation);
@@ -122,7 +122,7 @@ rp_sequence_is_of_node(Oid relation)
 	if (!rp_sequence_read(relation, &now) || !p2p_sequence_is_divided(&now))
 		return false;
 	user = p2p_sequence_divide(&now, 0, 1);
-	return now.start >= user.min && now.start <= user.max;
+	return p2p_sequence_is_recorded(&now) || (now.start >= user.min && now.start <= user.max);
 }
 
 bool
@@ -130,7 +130,9 @@ rp_sequence_awaits_division(Oid relation, P2pSequence *sequence)
 {
 	return rp_sequence_read(relation, sequence) &&
 		   get_rel_persistence(relation) == RELPERSISTENCE_PERMANENT &&
-		   !p2p_sequence_is_divided(sequence) && p2p_sequence_can_be_divided(sequence);
+		   !p2p_sequence_is_divided(sequence) &&
+		   (p2p_sequence_can_be_divided(sequence) ||
+			p2p_sequence_has_values(sequence, P2P_NUMBERS));
 }
 
 static Form_pg_sequence_data
@@ -365,8 +367,8 @@ pool_skip(Oid relation, const P2pSequence *pool, int64 *from)
 {
 	int64 low = Max(pool->min - pool->increment, 1);
 	int64 high = p2p_sequence_is_range(pool) ? pool->max + pool->increment - 1
-				 : *from > PG_INT32_MAX      ? pool->type_max
-											 : PG_INT32_MAX;
+				 : *from > PG_INT32_MAX      ? pool->max
+											 : Min(pool->max, PG_INT32_MAX);
 	int64 last = 0;
 	int64 next;
 	bool is_known = columns_last(users_find(relation), false, low, high, &last) > 0;
@@ -574,6 +576,7 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 	P2pSequence to;
 	int64 from;
 	int64 next;
+	int64 last;
 	bool has_next;
 	bool called;
 
@@ -592,9 +595,12 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 	if (p2p_sequence_is_range(&to))
 	{
 		has_next = range_enter(relation, &now, &to, from, after_rows, &next);
-		if (!has_next && (!p2p_sequence_is_range(&now) || (now.min == to.min && now.max == to.max)))
+		rp_sequence_state(relation, &last, &called);
+		/* an undivided pool of version 0.2 can be past the range, and must still work */
+		if (!has_next && (p2p_sequence_is_range(&now) ? now.min == to.min && now.max == to.max
+													  : called && last > to.max))
 			return;
-		if (!has_next)
+		if (!has_next && p2p_sequence_is_range(&now))
 			ereport(ERROR, errcode(ERRCODE_SEQUENCE_GENERATOR_LIMIT_EXCEEDED),
 					errmsg("no values of sequence \"%s\" are left for this node",
 						   get_rel_name(relation)),
@@ -614,13 +620,14 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 		/* a row at the very end must not leave this node with the values of its sponsor */
 		has_next = p2p_sequence_next(&to, after, &next) || p2p_sequence_next(&to, from, &next);
 	}
+	/* the few values that are left belong to other nodes */
+	if (!has_next)
+		next = p2p_sequence_end(&to);
 	if (now.start != to.start || now.increment != to.increment || now.min != to.min ||
 		now.max != to.max || (has_next && next != from))
-		sequence_alter(relation, &to, has_next ? &next : NULL);
-	/* the few values that are left belong to other nodes */
-	rp_sequence_state(relation, &from, &called);
-	if (!has_next && !called)
-		value_use(relation, from);
+		sequence_alter(relation, &to, &next);
+	if (!has_next)
+		value_use(relation, next);
 }
 
 void
@@ -657,40 +664,6 @@ rp_sequence_divide(Oid relation, uint32 number, uint32 step)
 	rp_catalog_close(&catalog);
 }
 
-void
-rp_sequences_warn(const List *sequences)
-{
-	const ListCell *cell;
-
-	foreach(cell, sequences)
-	{
-		if (get_rel_persistence(lfirst_oid(cell)) == RELPERSISTENCE_PERMANENT &&
-			!rp_sequence_is_divided(lfirst_oid(cell)))
-			ereport(WARNING,
-					errmsg("all nodes generate the same values of sequence \"%s\"",
-						   get_rel_name(lfirst_oid(cell))),
-					errhint("Use the default MINVALUE and MAXVALUE without CYCLE, or give each "
-							"node a range of its own with replp2p.replicate_ddl set to \"off\"."));
-	}
-}
-
-/*
- * Return whether the command needs the user's definition, because it sets limits. But if the nodes
- * could not divide the result, and it has enough values, they keep their steps: so their values
- * remain different. A sequence that has CYCLE already must wrap to the user's limit.
- */
-static bool
-needs_user_limits(const P2pSequence *user, const RpSequenceChange *change)
-{
-	P2pSequence then = *user;
-
-	then.min = change->sets_min ? change->min : user->min;
-	then.max = Min(user->max, change->max);
-	then.cycle = change->cycles;
-	return change->sets_limits && (user->cycle || p2p_sequence_can_be_divided(&then) ||
-								   then.increment < 0 || then.start > then.max - P2P_NUMBERS);
-}
-
 bool
 rp_sequence_has_ended(Oid relation)
 {
@@ -701,43 +674,71 @@ rp_sequence_has_ended(Oid relation)
 							  : rp_sequence_position(relation, &now) < now.min);
 }
 
+/* Return whether a command may give values that one node has used to another one. */
+static bool
+changes_owners(const P2pSequence *now, const P2pSequence *user, const RpSequenceChange *change)
+{
+	P2pSequence then = *user;
+
+	then.increment = change->increment != 0 ? change->increment : user->increment;
+	then.start = change->sets_start ? change->start : user->start;
+	then.min = Max(user->min, change->min);
+	then.max = Min(user->max, change->max);
+	if (is_pool(now))
+		return !p2p_pool_keeps_ranges(now, &then);
+	/* with other limits, it can become a pool with ranges */
+	return then.increment > 1
+			   ? then.increment != user->increment || change->sets_limits || change->sets_type
+			   : then.increment != user->increment &&
+					 (then.increment < -1 || p2p_sequence_is_recorded(now));
+}
+
+/* Return a value after those that any node has used, as far as the columns tell. */
+static int64
+all_nodes_skip(Oid relation, const P2pSequence *now, const RpSequenceChange *change, int64 next)
+{
+	P2pSequence user = p2p_sequence_divide(now, 0, 1);
+	RpCatalog catalog;
+
+	user.max = Min(user.max, change->max);
+	keys.owner = InvalidOid;
+	rp_catalog_open(&catalog);
+	if (is_pool(now) && next > user.max)
+		next = user.start; /* the range of this node is beyond the new limit */
+	if (is_pool(now))
+		pool_skip(relation, &user, &next);
+	else
+		rows_skip(relation, now, &next);
+	rp_catalog_close(&catalog);
+	if (change->increment >= 0 && now->increment > 0 && next <= user.max - 2 * VALUES_ON_THE_WAY)
+		next += VALUES_ON_THE_WAY;
+	return next;
+}
+
 void
 rp_sequence_undivide_for_alter(Oid relation, const RpSequenceChange *change)
 {
-	int64 increment = change->increment;
 	P2pSequence now;
 	P2pSequence user;
-	RpCatalog catalog;
 	int64 next;
-	bool changes;
 
 	LockRelationOid(relation, ShareRowExclusiveLock);
 	if (!rp_sequence_read(relation, &now) || !rp_sequence_is_divided(relation))
 		return;
 	user = p2p_sequence_divide(&now, 0, 1);
 	next = rp_sequence_position(relation, &now);
-	if (is_pool(&now) && next > now.max && !change->restarts)
-		return; /* used up: must not continue after the range */
 	if (!is_pool(&now) && next == now.start)
 		next = user.start; /* this node has not used it */
-	/*
-	 * the nodes will divide the values in another way: nobody may get a value that another one has
-	 * used
-	 */
-	changes = increment != 0 && (increment > 1) != is_pool(&now);
-	if (changes)
+	if (changes_owners(&now, &user, change))
+		rp_sequence_continue(relation, &user, all_nodes_skip(relation, &now, change, next));
+	else if (is_pool(&now) && next > now.max)
 	{
-		keys.owner = InvalidOid;
-		rp_catalog_open(&catalog);
-		if (is_pool(&now))
-			pool_skip(relation, &user, &next);
-		else
-			rows_skip(relation, &now, &next);
-		rp_catalog_close(&catalog);
-		if (increment > 0 && now.increment > 0 && next <= user.max - 2 * VALUES_ON_THE_WAY)
-			next += VALUES_ON_THE_WAY;
+		/* used up: must not continue after the range */
+		rp_sequence_continue(relation, &user, now.max);
+		rp_sequence_state_set(relation, now.max, true);
 	}
-	if (changes || is_pool(&now) || needs_user_limits(&user, change))
+	else if (is_pool(&now) || p2p_sequence_is_recorded(&now) || change->sets_limits ||
+			 change->cycles || user.cycle)
 		rp_sequence_continue(relation, &user, next);
 }
 

@@ -84,8 +84,6 @@ void rp_sequences_divide(const List *which, uint32 number, uint32 step, bool aft
 void rp_sequence_divide(Oid relation, uint32 number, uint32 step);
 /* Change a definition, and continue with a value. If that is after its end, the sequence ends. */
 void rp_sequence_continue(Oid relation, const P2pSequence *to, int64 next);
-/* Warn of each of these sequences that is not divided: nodes would generate the same ids. */
-void rp_sequences_warn(const List *sequences);
 
 /*
  * The options of an ALTER SEQUENCE command that matter for dividing the sequence among the nodes.
@@ -96,7 +94,10 @@ typedef struct RpSequenceChange
 	bool restarts;    /* the command sets the next value (RESTART) */
 	bool sets_limits; /* the command sets START, MINVALUE or MAXVALUE */
 	bool sets_min;
+	bool sets_start;
+	bool sets_type;
 	bool cycles;
+	int64 start;
 	/*
 	 * min and max are the limits that the command sets, directly or by AS. They default to the
 	 * limits of bigint.

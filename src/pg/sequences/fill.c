@@ -24,6 +24,7 @@
 #include "sequences/first_ids.h"
 #include "sequences/marks.h"
 #include "sequences/numbers.h"
+#include "sequences/unusual.h"
 #include "tables/replicated.h"
 #include "versions/log_pass.h"
 
@@ -155,6 +156,7 @@ announced_divide(const RpSentMark *mark)
 		else
 			rp_position_take(relation, position->value);
 	}
+	rp_unusual_record(relation);
 	rp_sequences_divide(list_make1_oid(relation), number, step, false);
 	rp_positions_skip(list_make1_oid(relation));
 }

@@ -38,13 +38,17 @@
 /* How long clients wait behind the worker that ends the last quarter of the first ids. */
 #define URGENT_TIMEOUT "200ms"
 
-/* The value of the message is the last of the first ids. If there are none, it is the position. */
+/*
+ * The value of the message is the last of the first ids. If there are none, it is the position, at
+ * which the block of a pool begins.
+ */
 static void
 first_ids_publish(Oid relation, const P2pFirstIds *first, int64 position)
 {
 	rp_first_table_store(relation, first);
 	rp_mark_send_led(&(RpLed) {.relation = relation,
-							   .claim = first->swap,
+							   .claim =
+								   first->record.block.part * P2P_NUMBERS_LEAST_STEP + first->swap,
 							   .bound = first->exist ? first->last : position,
 							   .is_called = first->exist},
 					 RP_MARK_FIRST_IDS);
@@ -78,7 +82,10 @@ rp_first_ids_claim(Oid relation, uint32 number)
 		return;
 	position = rp_sequence_position(relation, &user);
 	first = p2p_first_ids_choose(&user, position, number);
-	if (first.exist || first.swap != 0)
+	first.record.block = p2p_pool_block_choose(&user, position, true);
+	if (first.record.block.part != 0)
+		first.swap = number % P2P_NUMBERS_LEAST_STEP;
+	if (first.exist || first.swap != 0 || first.record.block.part != 0)
 		first_ids_publish(relation, &first, position);
 	rp_first_ids_hold(relation);
 }
@@ -114,6 +121,8 @@ rp_first_ids_receive(Oid relation, const RpSentMark *mark, bool is_new)
 						 .start = mark->start,
 						 .swap = (uint32) ((uint64) mark->claim % P2P_NUMBERS_LEAST_STEP)};
 
+	if (mark->claim >= P2P_NUMBERS_LEAST_STEP)
+		first.record.block = (P2pPoolBlock) {mark->value - 1, mark->claim / P2P_NUMBERS_LEAST_STEP};
 	LockRelationOid(relation, ShareRowExclusiveLock);
 	Assert(!rp_first_ids_are_held(relation));
 	if (!is_new)

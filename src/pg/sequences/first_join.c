@@ -29,6 +29,7 @@
 #include "sequences/first_join.h"
 #include "sequences/marks.h"
 #include "sequences/numbers.h"
+#include "sequences/unusual.h"
 #include "support/attempt.h"
 #include "support/monotonic.h"
 #include "support/own_lock.h"
@@ -72,11 +73,13 @@ sequence_divide(Oid relation)
 	uint32 step;
 
 	LockRelationOid(relation, ShareRowExclusiveLock);
-	if (!rp_sequence_awaits_division(relation, &sequence) || !rp_numbers_own(&number, &step))
+	if (!rp_unusual_is_due(relation, &sequence) || !rp_numbers_own(&number, &step))
 		return;
 	rp_catalog_open(&catalog);
 	rp_position_store(relation, rp_sequence_position(relation, &sequence));
 	rp_catalog_close(&catalog);
+	rp_unusual_block_choose(relation, number % P2P_NUMBERS_LEAST_STEP);
+	rp_unusual_record(relation);
 	rp_sequences_divide(list_make1_oid(relation), number, step, false);
 }
 
@@ -107,7 +110,7 @@ rp_first_join_prepare(void)
 	{
 		const char *name = get_rel_name(lfirst_oid(cell));
 
-		if (name == NULL || !rp_sequence_awaits_division(lfirst_oid(cell), &sequence))
+		if (name == NULL || !rp_unusual_is_due(lfirst_oid(cell), &sequence))
 			continue;
 		if (rp_attempt_if(sequence_await, &lfirst_oid(cell), is_timeout) != NULL)
 			ereport(
@@ -135,7 +138,7 @@ rp_first_join_complete(void)
 	rp_own_lock(RP_LOCK_NUMBERS, RP_EXCLUSIVE);
 	foreach(cell, rp_sequences_find(NIL))
 	{
-		if (rp_sequence_awaits_division(lfirst_oid(cell), &sequence))
+		if (rp_unusual_is_due(lfirst_oid(cell), &sequence))
 			sequence_divide(lfirst_oid(cell));
 	}
 	AtEOXact_GUC(true, level);

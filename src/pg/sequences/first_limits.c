@@ -31,8 +31,8 @@
 #include "sequences/first_ids.h"
 #include "sequences/first_limits.h"
 #include "sequences/first_table.h"
+#include "sequences/keys.h"
 #include "sequences/numbers.h"
-#include "support/depend.h"
 
 /* With fewer first ids, one statement could use them up after the limit was raised. */
 #define MANY_IDS 50000000
@@ -89,7 +89,8 @@ pool_prepare(Oid relation, const P2pSequence *user, int64 increment)
 
 	pool.increment = increment;
 	pool.first.exist = false;
-	if (p2p_sequence_can_be_divided(&pool) && rp_numbers_own(&number, &step) &&
+	pool.first.record = p2p_sequence_record(&pool);
+	if (rp_numbers_own(&number, &step) &&
 		p2p_sequence_divide(&pool, number, step).max > user->first.last)
 		rp_first_ids_end(relation);
 	if (rp_first_ids_are_held(relation))
@@ -162,7 +163,7 @@ rp_first_limits_alter(Oid relation, const RpSequenceChange *change)
 	if (is_shared || p2p_sequence_can_be_divided(&then))
 		definition_open(relation);
 	else
-		rp_first_ids_end(relation); /* the nodes keep their steps, and their starts */
+		rp_first_ids_end(relation); /* the nodes keep their starts */
 	if (is_shared || !has_room(&then) || !p2p_sequence_can_be_divided(&then))
 		rp_first_table_clear(relation);
 }
@@ -234,26 +235,11 @@ type_fit(Oid relation, Oid type)
 static void
 column_fit(Oid table, AttrNumber number, Oid type)
 {
-	List *sequences = NIL;
 	const ListCell *cell;
 
 	if (type != INT2OID && type != INT4OID)
 		return;
-	foreach(cell, rp_dependencies(AttrDefaultRelationId, GetAttrDefaultOid(table, number)))
-	{
-		const FormData_pg_depend *row = lfirst(cell);
-
-		if (row->refclassid == RelationRelationId && row->refobjid != table)
-			sequences = lappend_oid(sequences, row->refobjid);
-	}
-	foreach(cell, rp_dependents(RelationRelationId, table))
-	{
-		const FormData_pg_depend *row = lfirst(cell);
-
-		if (row->classid == RelationRelationId && row->refobjsubid == number)
-			sequences = lappend_oid(sequences, row->objid);
-	}
-	foreach(cell, sequences)
+	foreach(cell, rp_column_sequences(table, number))
 	{
 		if (has_privs_of_role(GetUserId(), rp_table_owner(lfirst_oid(cell))))
 			type_fit(lfirst_oid(cell), type);

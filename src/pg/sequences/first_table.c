@@ -1,6 +1,7 @@
 /*
  * first_table.c
- *	  Stores what all nodes know about the first ids of each sequence (first_ids.c).
+ *	  Stores what all nodes know about each sequence: its first ids (first_ids.c), or its record
+ *	  (unusual.c).
  *
  * The facts are rows of replp2p.sequence_marks, with negative numbers. So a join copies them in the
  * same snapshot as the definitions. This file uses no SQL, for the same reason as led_table.c.
@@ -36,7 +37,13 @@ enum
 	FACT_LAST = -1,
 	FACT_START = -2,
 	FACT_END = -3,
-	FACT_SWAP = -4
+	FACT_SWAP = -4,
+	FACT_USER_INCREMENT = -5,
+	FACT_USER_START = -6,
+	FACT_USER_MIN = -7,
+	FACT_USER_MAX = -8,
+	FACT_BLOCK_FIRST = -9,
+	FACT_BLOCK_PART = -10
 };
 
 typedef struct Kept
@@ -72,6 +79,18 @@ kept_find(Oid relation)
 	return (P2pFirstIds) {0};
 }
 
+/* Return the field for a fact, or NULL. A fact that is zero is not stored. */
+static int64 *
+record_field(P2pRecord *record, int32 fact)
+{
+	int64 *fields[] = {&record->increment, &record->start,       &record->min,
+					   &record->max,       &record->block.first, &record->block.part};
+
+	return fact <= FACT_USER_INCREMENT && fact >= FACT_BLOCK_PART
+			   ? fields[FACT_USER_INCREMENT - fact]
+			   : NULL;
+}
+
 P2pFirstIds
 rp_first_table_read(Oid relation)
 {
@@ -104,6 +123,8 @@ rp_first_table_read(Oid relation)
 			first.end = value;
 		else if (fact == FACT_SWAP)
 			first.swap = (uint32) value;
+		else if (record_field(&first.record, fact) != NULL)
+			*record_field(&first.record, fact) = value;
 	}
 	systable_endscan(scan);
 	table_close(table, AccessShareLock);
@@ -123,6 +144,7 @@ static bool
 facts_equal(const P2pFirstIds *a, const P2pFirstIds *b)
 {
 	return a->swap == b->swap && a->exist == b->exist &&
+		   memcmp(&a->record, &b->record, sizeof(P2pRecord)) == 0 &&
 		   (!a->exist || (a->last == b->last && a->start == b->start && a->end == b->end));
 }
 
@@ -130,6 +152,7 @@ void
 rp_first_table_store(Oid relation, const P2pFirstIds *first)
 {
 	P2pFirstIds old = rp_first_table_read(relation);
+	P2pRecord record = first->record;
 	Relation table;
 	SysScanDesc scan;
 	HeapTuple row;
@@ -149,6 +172,11 @@ rp_first_table_store(Oid relation, const P2pFirstIds *first)
 	}
 	if (first->swap != 0)
 		fact_insert(table, relation, FACT_SWAP, first->swap);
+	for (int32 fact = FACT_USER_INCREMENT; fact >= FACT_BLOCK_PART; fact--)
+	{
+		if (*record_field(&record, fact) != 0)
+			fact_insert(table, relation, fact, *record_field(&record, fact));
+	}
 	table_close(table, NoLock);
 	CommandCounterIncrement();
 }
@@ -156,7 +184,10 @@ rp_first_table_store(Oid relation, const P2pFirstIds *first)
 void
 rp_first_table_clear(Oid relation)
 {
-	rp_first_table_store(relation, &(P2pFirstIds) {.swap = rp_first_table_read(relation).swap});
+	P2pFirstIds old = rp_first_table_read(relation);
+
+	rp_first_table_store(relation,
+						 &(P2pFirstIds) {.swap = old.swap, .record.block = old.record.block});
 }
 
 void
@@ -165,7 +196,7 @@ rp_first_table_keep(Oid relation)
 	Kept entry = {relation, rp_first_table_read(relation)};
 	MemoryContext old = MemoryContextSwitchTo(TopTransactionContext);
 
-	if (entry.first.exist)
+	if (entry.first.exist || entry.first.record.increment != 0)
 		kept = lappend(kept, memcpy(palloc_object(Kept), &entry, sizeof(entry)));
 	MemoryContextSwitchTo(old);
 }

@@ -13,7 +13,7 @@
 P2pFirstIds rp_first_table_read(Oid relation);
 /* Replace them. The caller has locked the sequence as ALTER SEQUENCE does. */
 void rp_first_table_store(Oid relation, const P2pFirstIds *first);
-/* Forget that a sequence has first ids. Its swap stays, because nodes return to their ranges. */
+/* Forget its first ids and its record. Swap and block stay: nodes return to their ranges. */
 void rp_first_table_clear(Oid relation);
 
 /* Keep the facts readable in this transaction, even after DROP EXTENSION. */

@@ -38,6 +38,7 @@
 #include "sequences/led.h"
 #include "sequences/marks.h"
 #include "sequences/numbers.h"
+#include "sequences/unusual.h"
 #include "support/random.h"
 #include "tables/placement_label.h"
 #include "tables/writable_label.h"
@@ -269,6 +270,10 @@ release_follow(const RpLed *led)
 	if (!led->is_whole || !rp_sequence_read(relation, &sequence) || !rp_numbers_own(&number, &step))
 		return;
 	rp_bound_take(led);
+	/* a usual pool returns to its ranges */
+	if (!p2p_sequence_can_be_divided(&sequence) || sequence.first.record.block.part != 0)
+		rp_unusual_block_choose(relation, sequence.first.swap);
+	rp_unusual_record(relation);
 	if (sequence.increment > 1)
 	{
 		int64 position = rp_sequence_position(relation, &sequence);

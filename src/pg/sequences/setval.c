@@ -58,10 +58,14 @@ static bool
 value_round(Oid relation, int64 value, int64 *next)
 {
 	P2pSequence sequence;
+	P2pSequence limits;
 	int64 found;
 
-	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_divided(&sequence) ||
-		value < sequence.min || value > sequence.max ||
+	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_divided(&sequence))
+		return false;
+	/* with CYCLE, the limit of this node is within that of the user */
+	limits = p2p_sequence_is_recorded(&sequence) ? p2p_sequence_divide(&sequence, 0, 1) : sequence;
+	if (value < limits.min || value > limits.max ||
 		(p2p_sequence_next(&sequence, value, &found) && found == value))
 		return false;
 	return p2p_sequence_next(&sequence, value, next);

@@ -10,8 +10,8 @@
  *	  MAXVALUE 100 CYCLE		false	1			false		10			9
  *
  * The first sequence is divided: this node generates 1, 17, 33, and no other node does. The other
- * two have too few values for that. The view turns `collides`, and a used_percent of 80 or more,
- * into its column `warning`.
+ * two have few values, and fill no key. The view turns `collides`, and a used_percent of 80 or
+ *more, into its column `warning`.
  */
 #include "postgres.h"
 
@@ -26,6 +26,7 @@
 #include "sequences/divide.h"
 #include "sequences/led_table.h"
 #include "sequences/numbers.h"
+#include "sequences/unusual.h"
 #include "support/row_builder.h"
 
 PG_FUNCTION_INFO_V1(rp_get_sequences);
@@ -43,7 +44,7 @@ static bool
 collides(Oid relation, const P2pSequence *sequence)
 {
 	/* with CYCLE, a sequence repeats its values on a single server, too */
-	if (p2p_sequence_is_divided(sequence) || sequence->cycle)
+	if (p2p_sequence_is_divided(sequence) || (sequence->cycle && !rp_sequence_fills_key(relation)))
 		return false;
 	/* this transaction has created the sequence, and divides it only at the commit */
 	if (rp_created_find(relation) != NULL)
@@ -71,17 +72,13 @@ rp_get_sequences(PG_FUNCTION_ARGS)
 	bool has_peers = rp_numbers_have_peers();
 	RpCatalog catalog;
 	RpRow row;
-	uint64 n;
+	const ListCell *cell;
 
 	rp_row_begin(&row, fcinfo);
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT c.oid FROM pg_catalog.pg_class c"
-					   " WHERE c.relkind = 'S' AND c.relpersistence = 'p' AND c.oid >= 16384"
-					   " AND c.relnamespace <> 'replp2p'::pg_catalog.regnamespace ORDER BY c.oid",
-					   SPI_OK_SELECT, NULL, 0);
-	for (uint64 i = 0; i < n; i++)
+	foreach(cell, rp_sequences_find(NIL))
 	{
-		Oid relation = DatumGetObjectId(rp_column(i, 1));
+		Oid relation = lfirst_oid(cell);
 		P2pSequence sequence;
 		P2pSequence limits;
 		int64 last = 0;
