@@ -42,6 +42,15 @@ COMMENT ON FUNCTION replp2p.acknowledge_conflicts() IS
 'say that you have looked at the writes that rejoin() could not publish, or that were lost to a DROP or TRUNCATE; they then expire like other conflicts; returns their number';
 COMMENT ON COLUMN replp2p.schema_turn.voters IS 'A node needs the votes of more than half of these. They are the members that are no spokes.';
 
+CREATE FUNCTION replp2p.get_sequence_limit(sequence oid, stored bigint)
+RETURNS bigint
+LANGUAGE C STABLE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_get_sequence_limit';
+COMMENT ON FUNCTION replp2p.get_sequence_limit(oid, bigint) IS
+'the limit of a sequence as its user has defined it; the server calls it for queries of pg_sequence';
+
+REVOKE ALL ON FUNCTION replp2p.get_sequence_limit(oid, bigint) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION replp2p.get_sequence_limit(oid, bigint) TO PUBLIC;
+
 CREATE FUNCTION replp2p.advisory_call(key bigint, replaced oid, is_for_row boolean)
 RETURNS void
 LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_advisory_call';

@@ -1572,6 +1572,12 @@ LANGUAGE C VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_set_sequenc
 COMMENT ON FUNCTION replp2p.set_sequence(regclass, bigint, boolean) IS
 'do what setval() does, but continue with the next value that belongs to this node; the server calls it in place of setval()';
 
+CREATE FUNCTION replp2p.get_sequence_limit(sequence oid, stored bigint)
+RETURNS bigint
+LANGUAGE C STABLE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_get_sequence_limit';
+COMMENT ON FUNCTION replp2p.get_sequence_limit(oid, bigint) IS
+'the limit of a sequence as its user has defined it; the server calls it for queries of pg_sequence';
+
 CREATE FUNCTION replp2p.send_notification(channel text, payload text)
 RETURNS void
 LANGUAGE C VOLATILE PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_send_notification';
@@ -3663,6 +3669,7 @@ GRANT EXECUTE ON FUNCTION
 	replp2p.get_sequences(),
 	replp2p.get_placements(),
 	replp2p.set_sequence(regclass, bigint, boolean),
+	replp2p.get_sequence_limit(oid, bigint),
 	replp2p.send_notification(text, text),
 	replp2p.advisory_call(bigint, oid, boolean),
 	replp2p.advisory_call(integer, integer, oid, boolean),

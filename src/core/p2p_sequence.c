@@ -39,7 +39,7 @@
  * column in a group of two:
  *
  *						INCREMENT	START		MINVALUE	MAXVALUE
- *	  the creator		1			1			-1776		134217728
+ *	  the creator		1			1			1			134217728
  *	  the other node	16			134217737	-1023		2147483647
  *
  * The definitions alone keep the nodes apart, also after TRUNCATE RESTART IDENTITY. The creator can
@@ -69,14 +69,6 @@
 
 #define DIVIDED_SHIFT P2P_NUMBERS
 
-/*
- * The creator's MAXVALUE is the last of the first ids. So that a dump of the creator can be
- * restored with the user's limits, a MINVALUE of 1 is replaced by 1 - FIRST_IDS_SHIFT if MAXVALUE
- * is the default, and else by FIRST_IDS_MIRROR - MAXVALUE. A descending sequence has the opposite
- * signs.
- */
-#define FIRST_IDS_SHIFT 1777
-#define FIRST_IDS_MIRROR 7
 #define MAX_FIRST_IDS UINT64_C(1000000000)
 
 /* CYCLE has no effect on a sequence with more values than this. */
@@ -295,48 +287,14 @@ type_end(const P2pSequence *sequence)
 	return is_descending(sequence) ? sequence->type_min : sequence->type_max;
 }
 
-/* Return whether a definition is the creator's, and has the user's limits in it. If so, read them.
- */
-static bool
-limits_decode(const P2pSequence *held, P2pSequence *user)
-{
-	int64_t sign = held->increment;
-	int64_t begin = begin_of(held);
-	P2pFirstIds first;
-
-	if ((sign != 1 && sign != -1) || !p2p_sequence_is_after(held, held->start, 0) ||
-		!p2p_sequence_is_after(held, -sign * (P2P_NUMBERS / 2), begin))
-		return false;
-	if (begin == sign * (1 - FIRST_IDS_SHIFT))
-	{
-		*user = with_limits(*held, sign, type_end(held));
-		return true;
-	}
-	if (distance(held, begin, sign * FIRST_IDS_MIRROR) >= (uint64_t) held->type_max)
-		return false;
-	*user = with_limits(*held, sign, sign * FIRST_IDS_MIRROR - begin);
-	first = first_ids_from(user, user->start);
-	return first.exist && first.last == p2p_sequence_end(held);
-}
-
 P2pSequence
 p2p_first_ids_define(const P2pSequence *user)
 {
-	int64_t sign = user->increment;
-	int64_t end = p2p_sequence_end(user);
 	P2pSequence held = with_limits(*user, begin_of(user), user->first.last);
-	P2pSequence encoded;
-	P2pSequence decoded;
 
 	held.first.start = user->start;
-	held.first.end = end;
-	if (begin_of(user) != sign)
-		return held;
-	encoded = with_limits(held,
-						  end == type_end(user) ? sign * (1 - FIRST_IDS_SHIFT)
-												: sign * FIRST_IDS_MIRROR - end,
-						  user->first.last);
-	return limits_decode(&encoded, &decoded) && p2p_sequence_end(&decoded) == end ? encoded : held;
+	held.first.end = p2p_sequence_end(user);
+	return held;
 }
 
 bool
@@ -344,14 +302,6 @@ p2p_first_ids_are_held(const P2pSequence *sequence)
 {
 	return sequence->first.exist && (sequence->increment == 1 || sequence->increment == -1) &&
 		   p2p_sequence_end(sequence) == sequence->first.last;
-}
-
-bool
-p2p_first_ids_are_dumped(const P2pSequence *sequence)
-{
-	P2pSequence user;
-
-	return !p2p_first_ids_are_held(sequence) && limits_decode(sequence, &user);
 }
 
 /* Return the first value from `from` on that is none of the first ids. */
@@ -571,10 +521,6 @@ sequence_undivided(const P2pSequence *divided)
 static P2pSequence
 user_definition(const P2pSequence *sequence)
 {
-	P2pSequence user;
-
-	if (limits_decode(sequence, &user))
-		return user;
 	if (p2p_first_ids_are_held(sequence))
 		return with_limits(*sequence, begin_of(sequence), sequence->first.end);
 	return p2p_sequence_is_divided(sequence) ? sequence_undivided(sequence) : *sequence;

@@ -117,8 +117,6 @@ P2pFirstIds p2p_first_ids_choose(const P2pSequence *user, int64_t position, uint
 P2pSequence p2p_first_ids_define(const P2pSequence *user);
 /* Return whether a definition is a result of p2p_first_ids_define(). */
 bool p2p_first_ids_are_held(const P2pSequence *sequence);
-/* Return whether a definition is such a result that has lost `first`, because it is from a dump. */
-bool p2p_first_ids_are_dumped(const P2pSequence *sequence);
 /* Return the value in the middle between the start of a sequence and a later value. */
 int64_t p2p_sequence_middle(const P2pSequence *sequence, int64_t end);
 

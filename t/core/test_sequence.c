@@ -448,30 +448,6 @@ test_sequence_first_ids_suit_the_type(void **state)
 }
 
 static void
-test_sequence_dump_of_the_creator_has_the_limits(void **state)
-{
-	(void) state;
-	for (int64_t end = 1100; end < 2 * (int64_t) INT32_MAX; end += end / 7)
-	{
-		for (int i = 0; i < 2; i++)
-		{
-			P2pSequence user = i == 0 ? serial : down;
-			P2pSequence dumped;
-
-			if (end < INT32_MAX)
-				*(i == 0 ? &user.max : &user.min) = end * user.increment;
-			dumped = created(user, 0);
-			assert_false(p2p_first_ids_are_dumped(&user));
-			dumped = p2p_first_ids_define(&dumped);
-			dumped.first = (P2pFirstIds) {0};
-			assert_true(p2p_first_ids_are_dumped(&dumped) && !p2p_sequence_is_divided(&dumped));
-			dumped = p2p_sequence_divide(&dumped, 0, 1);
-			assert_same(&dumped, &user);
-		}
-	}
-}
-
-static void
 test_sequence_pool_starts_on_its_creator(void **state)
 {
 	(void) state;
@@ -510,7 +486,6 @@ main(void)
 		cmocka_unit_test(test_sequence_pool_keeps_its_values),
 		cmocka_unit_test(test_sequence_first_ids_belong_to_the_creator),
 		cmocka_unit_test(test_sequence_first_ids_suit_the_type),
-		cmocka_unit_test(test_sequence_dump_of_the_creator_has_the_limits),
 		cmocka_unit_test(test_sequence_pool_starts_on_its_creator),
 	};
 

@@ -241,6 +241,23 @@ cases([qw(a b)], { schema => $DRAWN },
 		is($g->sql($_, 'SELECT relation FROM replp2p.sequences WHERE NOT divided'), '', "all are divided on $_") foreach $g->names;
 	},
 
+	'A dump of the creator has the limits of the user' => sub {
+		my ($g) = @_;
+		my $limits = q{SELECT sequencename, start_value, min_value, max_value FROM pg_sequences WHERE schemaname = 'public' ORDER BY 1};
+		my $create = 'CREATE TABLE t (id serial, n int GENERATED ALWAYS AS IDENTITY); CREATE SEQUENCE t_own MINVALUE 5 MAXVALUE 77777 START 7;
+			CREATE SEQUENCE t_down INCREMENT -1';
+
+		$g->ddl($create);
+		my ($dump) = run_command([ 'pg_dump', '-t', 't*', $g->node('a')->connstr('postgres') ]);
+		my @results = map {
+			$g->node('b')->safe_psql('template1', 'DROP DATABASE IF EXISTS plain WITH (FORCE); CREATE DATABASE plain TEMPLATE template0');
+			$g->node('b')->safe_psql('plain', $_);
+			$g->node('b')->safe_psql('plain', $limits)
+		} $dump, $create;
+		is($results[0], $results[1], 'it restores into a plain database as the schema of the user');
+		is($g->sql('a', $limits), $results[1], 'other tools see these limits, too');
+	},
+
 	'The dump of either node can be restored' => sub {
 		my ($g) = @_;
 		my $insert = 'INSERT INTO t SELECT FROM generate_series(1, 40)';

@@ -7,6 +7,9 @@
  * sql/set_sequence.c, sql/notify.c and locks/calls.c. They decide everything when they run, so a
  * cached plan stays valid when a setting or the state of the node changes.
  *
+ * The limits that a query returns from pg_sequence also pass through a function of ours
+ * (sequences/first_held.c).
+ *
  * Called by hooks.c.
  */
 #include "postgres.h"
@@ -16,10 +19,12 @@
 #include "access/htup_details.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
+#include "catalog/pg_sequence.h"
 #include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
+#include "parser/parsetree.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/syscache.h"
@@ -107,6 +112,49 @@ advisory_arguments_add(FuncExpr *call, Node *query)
 	call->args = lappend(call->args, makeBoolConst(is_for_row, false));
 }
 
+/* Wrap seqmin and seqmax in an expression of the query `context`, but not in its subqueries. */
+static Node *
+limits_wrap(Node *node, void *context)
+{
+	const Var *limit = (Var *) node;
+	Var *sequence;
+	Oid function;
+
+	if (node == NULL || IsA(node, Query))
+		return node;
+	if (!IsA(node, Var))
+		return expression_tree_mutator(node, limits_wrap, context);
+	if (limit->varlevelsup != 0 ||
+		rt_fetch(limit->varno, ((Query *) context)->rtable)->relid != SequenceRelationId ||
+		(limit->varattno != Anum_pg_sequence_seqmin && limit->varattno != Anum_pg_sequence_seqmax))
+		return node;
+	function = replacement_find("get_sequence_limit", 2, (Oid[]) {OIDOID, INT8OID});
+	if (!OidIsValid(function))
+		return node;
+	sequence = (Var *) copyObjectImpl(limit);
+	sequence->varattno = sequence->varattnosyn = Anum_pg_sequence_seqrelid;
+	sequence->varnosyn = sequence->varno;
+	sequence->vartype = OIDOID;
+	return (Node *) makeFuncExpr(function, INT8OID, list_make2(sequence, node), InvalidOid,
+								 InvalidOid, COERCE_EXPLICIT_CALL);
+}
+
+static void
+limits_replace(Query *query)
+{
+	const ListCell *cell;
+
+	foreach(cell, query->rtable)
+	{
+		if (unlikely(lfirst_node(RangeTblEntry, cell)->relid == SequenceRelationId) &&
+			query->commandType == CMD_SELECT && query->groupClause == NIL)
+		{
+			query->targetList = (List *) limits_wrap((Node *) query->targetList, query);
+			return;
+		}
+	}
+}
+
 /* `context` is the whole tree. */
 static bool
 calls_replace(Node *node, void *context)
@@ -115,7 +163,10 @@ calls_replace(Node *node, void *context)
 	if (node == NULL || IsA(node, Var) || IsA(node, Const) || IsA(node, RangeTblRef))
 		return false;
 	if (IsA(node, Query))
+	{
+		limits_replace((Query *) node);
 		return query_tree_walker((Query *) node, calls_replace, context, 0);
+	}
 	if (IsA(node, FuncExpr))
 	{
 		FuncExpr *call = (FuncExpr *) node;

@@ -148,7 +148,6 @@ sequences_due(const List *sequences)
 	{
 		Oid relation = lfirst_oid(cell);
 
-		rp_first_ids_undump(relation);
 		rp_first_limits_resume(relation);
 		if (rp_created_find(relation) != NULL || rp_led_is_whole(relation) ||
 			rp_first_ids_are_held(relation) ||

@@ -533,8 +533,7 @@ concerns(Oid relation, uint32 step, P2pSequence *now)
 	if (!rp_sequence_read(relation, now))
 		return false;
 	now->first = rp_first_table_read(relation);
-	return (p2p_sequence_is_divided(now) || p2p_first_ids_are_dumped(now) ||
-			(step > 1 && p2p_sequence_can_be_divided(now))) &&
+	return (p2p_sequence_is_divided(now) || (step > 1 && p2p_sequence_can_be_divided(now))) &&
 		   (!rp_led_is_whole(relation) || (step == 1 && rp_sequence_is_of_node(relation)));
 }
 
@@ -892,14 +891,12 @@ rp_sequence_raise(Oid relation, int64 value)
 static void
 restore_run(void *relation)
 {
-	P2pSequence now;
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	(void) set_config_option("lock_timeout", RESTORE_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
-	if (rp_sequence_is_of_node(*(Oid *) relation) ||
-		(rp_sequence_read(*(Oid *) relation, &now) && p2p_first_ids_are_dumped(&now)))
+	if (rp_sequence_is_of_node(*(Oid *) relation))
 		sequence_divide(*(Oid *) relation, 0, 1, true);
 	rp_catalog_close(&catalog);
 }

@@ -1,13 +1,21 @@
 /*
  * first_held.c
  *	  The definition of a sequence on the node that holds its first ids (first_ids.c).
+ *
+ * That definition ends with the first ids. A dump must have the user's limit instead, or the
+ * restored sequence would end early. So a query of pg_sequence gets each limit from
+ * get_sequence_limit() (query/replaced_calls.c). nextval() reads the catalog without a query.
  */
 #include "postgres.h"
+
+#include "fmgr.h"
 
 #include "query/catalog.h"
 #include "sequences/divide.h"
 #include "sequences/first_held.h"
 #include "sequences/first_table.h"
+
+PG_FUNCTION_INFO_V1(rp_get_sequence_limit);
 
 bool
 rp_first_ids_are_held(Oid relation)
@@ -64,11 +72,12 @@ rp_first_ids_run_out(Oid relation)
 								 p2p_sequence_middle(&held, held.first.last) + held.increment);
 }
 
-void
-rp_first_ids_undump(Oid relation)
+/* SQL: get_sequence_limit(sequence oid, stored bigint): the user's limit for a stored one. */
+Datum
+rp_get_sequence_limit(PG_FUNCTION_ARGS)
 {
-	P2pSequence sequence;
+	P2pFirstIds first = rp_first_table_read(PG_GETARG_OID(0));
+	int64 stored = PG_GETARG_INT64(1);
 
-	if (rp_sequence_read(relation, &sequence) && p2p_first_ids_are_dumped(&sequence))
-		rp_sequence_divide(relation, 0, 1);
+	PG_RETURN_INT64(first.exist && stored == first.last ? first.end : stored);
 }

@@ -17,7 +17,5 @@ List *rp_first_ids_omit(const List *sequences);
 void rp_first_ids_hold(Oid relation);
 /* Return whether a locked sequence has used half of the first ids that this node holds. */
 bool rp_first_ids_run_out(Oid relation);
-/* Give the user's definition to a sequence that comes from a dump of its holder. */
-void rp_first_ids_undump(Oid relation);
 
 #endif /* RP_SEQUENCES_FIRST_HELD_H */

@@ -9,6 +9,9 @@
  *
  * On the holder, where the script that has created the sequence runs, such a command shortens the
  * first ids. Another node cannot know how many of them the holder has used.
+ *
+ * The first ids never grow, and only their holder holds them again after a command. If a command
+ * keeps them, each number has a value after them.
  */
 #include "postgres.h"
 
@@ -45,6 +48,7 @@ static List *noted = NIL;     /* ObjectAddress * */
 static bool
 has_room(const P2pSequence *user)
 {
+	Assert(user->first.exist && (user->increment == 1 || user->increment == -1));
 	return user->increment > 0 ? user->max >= user->first.last + P2P_NUMBERS
 							   : user->min <= user->first.last - P2P_NUMBERS;
 }
@@ -97,6 +101,7 @@ pool_prepare(Oid relation, const P2pSequence *user, int64 increment)
 		rp_sequence_divide(relation, 0, 1);
 	rp_first_table_clear(relation);
 	rp_sequence_start_set(relation, user->start);
+	Assert(!rp_first_table_read(relation).exist);
 }
 
 pg_noreturn static void
@@ -132,6 +137,8 @@ definition_open(Oid relation)
 		suspended = list_append_unique_oid(suspended, relation);
 	MemoryContextSwitchTo(old);
 	rp_sequence_divide(relation, 0, 1);
+	/* the command must not take the last of the first ids for the user's limit */
+	Assert(!rp_first_ids_are_held(relation));
 }
 
 void
@@ -154,6 +161,7 @@ rp_first_limits_alter(Oid relation, const RpSequenceChange *change)
 		limits_fit(relation, &user, &then);
 	if (!user_read(relation, &user))
 		return;
+	Assert(!p2p_sequence_is_after(&user, user.first.last, then.first.last));
 	then.first = user.first;
 	is_shared = (change->increment != 0 && change->increment != user.increment) ||
 				(user.increment > 0 ? then.max < then.start + P2P_NUMBERS
@@ -166,6 +174,8 @@ rp_first_limits_alter(Oid relation, const RpSequenceChange *change)
 		rp_first_ids_end(relation); /* the nodes keep their starts */
 	if (is_shared || !has_room(&then) || !p2p_sequence_can_be_divided(&then))
 		rp_first_table_clear(relation);
+	Assert(!rp_first_ids_are_held(relation));
+	Assert(!rp_first_table_read(relation).exist || has_room(&then));
 }
 
 /* For its user, RESTART WITH 1000 skips values. Here it would go back to values that are in use. */
@@ -201,6 +211,7 @@ rp_first_limits_resume(Oid relation)
 	rp_first_ids_hold(relation);
 	if (are_few)
 		rp_first_ids_end(relation);
+	Assert(!are_few || !rp_first_ids_are_held(relation));
 }
 
 void
@@ -229,6 +240,8 @@ type_fit(Oid relation, Oid type)
 	limit = p2p_sequence_middle(&held, limit * held.increment);
 	if (p2p_sequence_is_after(&held, held.first.last, limit))
 		rp_first_ids_shorten(relation, limit);
+	Assert(!rp_first_table_read(relation).exist ||
+		   !p2p_sequence_is_after(&held, rp_first_table_read(relation).last, limit));
 }
 
 /* The values of a column go into one of this type. Anybody can name a sequence in a default. */
@@ -268,6 +281,7 @@ rp_first_limits_commit(void)
 	bool read_only = XactReadOnly;
 	const ListCell *cell;
 
+	Assert(!rp_in_worker || noted == NIL);
 	XactReadOnly = false; /* as it was for the command; a rollback restores it */
 	foreach(cell, noted)
 	{

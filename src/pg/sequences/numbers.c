@@ -329,7 +329,6 @@ rp_numbers_begin(void)
 		return;
 	foreach(cell, rp_sequences_find(NIL))
 	{
-		rp_first_ids_undump(lfirst_oid(cell));
 		if (rp_sequence_is_divided(lfirst_oid(cell)))
 			rp_sequences_divide(list_make1_oid(lfirst_oid(cell)), number, step, false);
 	}

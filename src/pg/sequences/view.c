@@ -11,7 +11,7 @@
  *
  * The first sequence is divided: this node generates 1, 17, 33, and no other node does. The other
  * two have few values, and fill no key. The view turns `collides`, and a used_percent of 80 or
- *more, into its column `warning`.
+ * more, into its column `warning`.
  */
 #include "postgres.h"
 
