@@ -813,6 +813,25 @@ sub lose_slot
 	kill 'CONT', $launcher;
 }
 
+# Wait until health() says that capture has stopped at a change which it cannot send, for this reason.
+sub capture_stops
+{
+	my ($self, $name, $reason) = @_;
+
+	may_end(qr/^capture: cannot replicate a /);
+	return $self->wait_until(sub { $self->findings($name, 'capture') =~ /fails after each start.*$reason/ });
+}
+
+# Let a node that refuses writes correct its rows by this SQL, and join again.
+sub rejoin_after
+{
+	my ($self, $name, $sql) = @_;
+
+	$self->sql($name, "SET replp2p.allow_lost_writes = on; $sql");
+	$self->sql($name, 'SELECT replp2p.rejoin()');
+	$self->ready($name);
+}
+
 # Wait until a node that was started accepts connections and captures changes. After a crash, call crashed_at()
 # or crash() first.
 sub up

@@ -81,25 +81,26 @@ skip_it();
 $g->ddl('ALTER TABLE x.t ENABLE ROW LEVEL SECURITY; DROP TABLE x.t');
 is($g->sql('b', q{SET ROLE pg_read_all_data; SELECT * FROM replp2p.conflicts WHERE remote_row ? 'x'}), '', 'DROP TABLE does not lift its row security');
 
-# The description and the item take 42 bytes, and 16 more are reserved. The other row causes a spool.
-$g->ddl('CREATE TABLE filler (v text); ALTER TABLE filler ALTER v SET STORAGE EXTERNAL');
+$g->ddl(<<'SQL');
+CREATE TABLE filler (v text); ALTER TABLE filler ALTER v SET STORAGE EXTERNAL;
+CREATE DOMAIN price AS numeric; CREATE TABLE prices (v price[]);
+SQL
 $g->sql_all(q{SELECT replp2p.exclude_table('filler')});
-my $copy = $g->copy_of('w', q{repeat('x', 512 * 1024 * 1024 - 59)});
-$g->sql('a', qq{BEGIN; $copy;
-	INSERT INTO filler VALUES (repeat('x', 70000000)); COMMIT; INSERT INTO w VALUES ('next')});
-ok($g->eventually('b', 'TABLE w', 'next'), 'a row that leaves no room for its BEGIN does not stop capture');
-like($g->findings('a', 'tables'), qr/too large: 1/, 'and health() says that it is missing');
-
-# prlimit stands for the memory of the machine.
-system_or_bail('prlimit', '--as=4000000000', "--pid=$_") foreach $g->node('a')->{_pid}, $g->pid('a', 'capture');
-$g->ddl('CREATE DOMAIN price AS numeric; CREATE TABLE prices (v price[])');
-$copy = $g->copy_of('prices', 'array_fill(1e131071::price, ARRAY[1000000])');
-$g->sql('a', "$copy; INSERT INTO prices VALUES ('{1,NULL}')");
-ok($g->eventually('b', 'TABLE prices', '{1,NULL}'), 'nor does an array whose text has 131 GB');
+my $long_row = $g->copy_of('w', q{repeat('x', 512 * 1024 * 1024 - 59)});
+my $long_text = $g->copy_of('prices', 'array_fill(1e131071::price, ARRAY[1000000])');
 
 $g->turn_is_free('b');
 $g->sql('b', 'SELECT replp2p.pause_apply()');
 $g->sql('a', q{INSERT INTO top VALUES (1, 'x')});
 $g->sql('b', 'ALTER TABLE top ATTACH PARTITION hers FOR VALUES IN (1); SELECT replp2p.resume_apply()');
 is_listed('permission denied', 'the key of her partition is computed with her rights');
+
+# The description and the item take 42 bytes, and 16 more are reserved. The other row causes a spool.
+$g->sql('a', qq{BEGIN; $long_row; INSERT INTO filler VALUES (repeat('x', 70000000)); COMMIT});
+ok($g->capture_stops('a', qr/table "public.w"/), 'health() names a row that leaves no room for its BEGIN');
+
+# prlimit stands for the memory of the machine.
+system_or_bail('prlimit', '--as=4000000000', "--pid=$_") foreach $g->node('b')->{_pid}, $g->pid('b', 'capture');
+$g->sql('b', $long_text);
+ok($g->capture_stops('b', qr/table "public.prices"/), 'and an array whose text has 131 GB');
 done_testing();

@@ -28,7 +28,7 @@ cases([qw(a b)],
 		isnt($g->sql('b', $file), $before, 'the function of the index has changed catalogs in apply');
 		$g->sql('b', 'INSERT INTO m.other VALUES (1)');
 		$g->sync;
-		is($g->sql('b', 'SELECT skipped_changes FROM replp2p.stat_capture'), 0, 'capture does not miss the row of another node');
+		is($g->findings('b', 'capture'), '', 'capture does not miss the row of another node');
 
 		$g->sql('a', q{INSERT INTO m.t VALUES (2, 'CLUSTER m.other USING other_pkey')});
 		ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ 'cannot change the schema'}),

@@ -11,7 +11,7 @@ my $g = Replp2p->group([ 'a', 'b' ], conf => "max_wal_size = 4GB\nlogical_decodi
 
 SKIP:
 {
-	skip 'the server refuses such records', 4 if $g->sql('a', 'SHOW server_version_num') >= 160000;
+	skip 'the server refuses such records', 2 if $g->sql('a', 'SHOW server_version_num') >= 160000;
 
 	# The message is the first record of a subtransaction, whose rows are then streamed.
 	$g->sql('a', <<'SQL');
@@ -26,14 +26,13 @@ SQL
 
 	# The update has stored a new TOAST value before it writes its huge record.
 	$g->ddl('CREATE TABLE big (id int PRIMARY KEY DEFAULT 1, v text); ALTER TABLE big ALTER v SET STORAGE EXTERNAL, REPLICA IDENTITY FULL');
-	$g->sql('a', $g->copy_of('big', q{repeat(repeat('x', 1024), 1048574 + NEW.id) || repeat('x', 800)}));
+	$g->sql('a', q{SELECT replp2p.exclude_table('big')});
+	$g->sql('a', q{INSERT INTO big SELECT i, repeat(repeat('x', 1024), 1048574 + i) || repeat('x', 800) FROM generate_series(1, 1) i});
 	$g->sql('a', <<'SQL');
 CHECKPOINT;
 BEGIN; SAVEPOINT s; UPDATE big SET id = 2, v = repeat('y', 10000); INSERT INTO t VALUES (-1); COMMIT;
 SQL
 	ok($g->eventually('b', 'SELECT count(*) = 5002 FROM t'), 'and those after the update of such a row');
-	is($g->sql('a', 'SELECT skipped_changes FROM replp2p.stat_capture'), 2, 'the insert and the update count as not replicated');
-	like(slurp_file($g->node('a')->logfile), qr/a change of table "public.big" was not replicated\n.*The old row/, 'and the log names the table');
 }
 
 done_testing();

@@ -88,18 +88,12 @@ cases([qw(a b)],
 	});
 
 cases([],
-	'Capture goes on after many messages, nested speculative insertions, invalid values and aborted catalog changes' => sub {
-		my $g = Replp2p->group([qw(a b)], conf => $Replp2p::UNCHECKED, schema => <<~'SQL');
+	'Capture goes on after many messages, a failed speculative insertion and aborted catalog changes' => sub {
+		my $g = Replp2p->group([qw(a b)], schema => <<~'SQL');
 			CREATE TABLE t (id int PRIMARY KEY, n int UNIQUE, v text);
-			CREATE TABLE bad (id int PRIMARY KEY, v oidvector);
+			CREATE TABLE other (id int PRIMARY KEY);
 			CREATE TABLE local (id serial PRIMARY KEY, v text);
 			ALTER TABLE local ALTER v SET STORAGE EXTERNAL;
-			CREATE TABLE outer_rows (id int PRIMARY KEY, v text);
-			ALTER TABLE outer_rows ALTER v SET STORAGE EXTERNAL;
-			CREATE FUNCTION run(text) RETURNS int LANGUAGE plpgsql AS 'BEGIN EXECUTE $1; RETURN 0; END';
-			CREATE FUNCTION nested(int) RETURNS int IMMUTABLE LANGUAGE plpgsql
-				AS $$BEGIN RETURN public.run(coalesce(current_setting('test.sql', true), 'SELECT')); END$$;
-			CREATE INDEX ON outer_rows (nested(id));
 			SQL
 		$g->sql_all(q{SELECT replp2p.exclude_table('local')});
 		my $pid = $g->pid('a', 'capture');
@@ -111,8 +105,6 @@ cases([],
 			$g->sql('a', "INSERT INTO t VALUES ($last)");
 			ok($g->eventually('b', "SELECT count(*) = 1 FROM t WHERE id = $last"), $_[0]) or die;
 		}
-
-		my sub skipped { return $g->sql('a', 'SELECT skipped_changes FROM replp2p.stat_capture') }
 
 		# A failed speculative insertion keeps the server from handing over the changes that follow.
 		$g->sql('a', <<~'SQL');
@@ -126,46 +118,16 @@ cases([],
 		goes_on('after many messages');
 		is($g->sql('a', 'SELECT sum(spill_bytes + stream_bytes) FROM pg_stat_replication_slots'), 0,
 			'decoding has not stored them');
-		is($g->sql('b', 'SELECT n FROM t WHERE id = 2') . '|' . skipped(), '2|0', 'an insertion after a failed one arrives');
+		is($g->sql('b', 'SELECT n FROM t WHERE id = 2'), 2, 'an insertion after a failed one arrives');
 
-		my @nested = (
-			'INSERT INTO t VALUES (3)',
-			'INSERT INTO t VALUES (4) ON CONFLICT DO NOTHING',
-			'DELETE FROM t WHERE id = 1',
-			'CREATE TEMP TABLE x (); DROP TABLE x',
-			'DO $$BEGIN INSERT INTO t VALUES (5, 2) ON CONFLICT (id) DO NOTHING; EXCEPTION WHEN unique_violation THEN NULL; END$$',
-			'DO $$BEGIN INSERT INTO t VALUES (5), (5); EXCEPTION WHEN unique_violation THEN NULL; END$$');
-		foreach my $sql (@nested)
-		{
-			# the server warns of its own lock after a nested speculative insertion
-			$g->sql('a', "SET log_min_messages = error; SET test.sql = '$sql';
-				INSERT INTO outer_rows VALUES ($last, repeat('x', 9000)) ON CONFLICT DO NOTHING");
-			goes_on("after this inside a speculative insertion: $sql");
-		}
-		is(skipped(), scalar @nested, 'the outer rows count as skipped');
-		is($g->sql('b', 'SELECT array_agg(id ORDER BY id) FROM t WHERE id < 100'), '{2,3,4}', 'the inner changes arrive');
-
-		# The spool has the description of a table, but not its row, when the savepoint begins.
 		my $client = $g->node('a')->background_psql('postgres');
-		my $invalid = q{trim_array('1 2'::oidvector, 2)};
-		$client->query_safe(<<~"SQL");
-			BEGIN;
-			INSERT INTO t VALUES (6);
-			INSERT INTO bad VALUES (1, $invalid);
-			SAVEPOINT s;
-			INSERT INTO bad VALUES (2, $invalid);
-			INSERT INTO local (v) VALUES (repeat('x', 9000000))
-			SQL
-		goes_on('while a transaction with invalid values is spooled');
-		$client->query_safe('ROLLBACK TO s; COMMIT');
-		goes_on('after a rollback to a place after an invalid value');
 
 		# Capture caches a name that is rolled back. Only the shortened invalidations remove it again.
 		my $columns = join(', ', map { "c$_ int" } 1 .. 1000);
 		$client->query_safe('BEGIN; ALTER TABLE t RENAME v TO w;'
 			  . "CREATE TYPE x AS ($columns); DROP TYPE x;" x 20
 			  . q{INSERT INTO t VALUES (7); INSERT INTO local (v) VALUES (repeat('x', 9000000))});
-		$g->sql('a', 'INSERT INTO bad VALUES (3)');
+		$g->sql('a', 'INSERT INTO other VALUES (3)');
 		$g->sync;
 		$client->query_safe('ROLLBACK');
 		$client->quit;

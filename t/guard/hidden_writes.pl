@@ -193,20 +193,13 @@ cases([qw(a b)], { conf => "max_prepared_transactions = 1\n" },
 		}
 	},
 
-	'No unknown tool replaces the file of a table; a failed trigger and a skipped change are findings until stat_reset()' => sub {
+	'No unknown tool replaces the file of a table; a failed trigger and a change that 0.2 has skipped are findings until stat_reset()' => sub {
 		my ($g) = @_;
 
-		$g->set($_, 'replp2p.unchecked_values', 'on') foreach $g->names;
 		$g->ddl(<<~'SQL');
 			CREATE TABLE t (id int PRIMARY KEY);
 			CREATE TABLE one (id int);
 			CREATE TABLE other (id int);
-			-- no value of this type can be printed
-			CREATE TYPE opaque_int;
-			CREATE FUNCTION opaque_in(cstring) RETURNS opaque_int STRICT IMMUTABLE LANGUAGE internal AS 'int4in';
-			CREATE FUNCTION opaque_out(opaque_int) RETURNS cstring STRICT IMMUTABLE LANGUAGE internal AS 'shell_out';
-			CREATE TYPE opaque_int (INPUT = opaque_in, OUTPUT = opaque_out, LIKE = int);
-			CREATE TABLE odd (id int PRIMARY KEY, v opaque_int);
 			CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'no'; END $$;
 			SQL
 
@@ -229,7 +222,7 @@ cases([qw(a b)], { conf => "max_prepared_transactions = 1\n" },
 		$g->sql('b', 'INSERT INTO t VALUES (1)');
 		$g->sync;
 		$g->ddl('DROP TRIGGER x ON t; ALTER TRIGGER y ON t RENAME TO x; DROP TRIGGER x ON t');
-		$g->sql('a', "INSERT INTO odd VALUES (1, '1')");
+		PostgreSQL::Test::Utils::append_to_file((glob $g->node('a')->data_dir . '/replp2p/*/gaps')[0] =~ s/gaps$/skipped/r, pack 'Q', 1);
 		$g->sync;
 		foreach my $mode ('immediate', 'fast')
 		{

@@ -210,7 +210,6 @@ $g->sql('a', "INSERT INTO no_key VALUES (1, 'x'), (2, 'y'); UPDATE no_key SET v 
 my $token = $g->sql('a', 'SELECT replp2p.current_token()');
 $b->safe_psql('first', "SELECT replp2p.wait_for_token('$token', '1 minute')");
 is($b->safe_psql('first', 'SELECT id, v FROM no_key ORDER BY 1'), '1|z', 'its changes are replicated');
-is($g->sql('a', 'SELECT skipped_changes FROM replp2p.stat_capture'), 0, 'and none is skipped');
 $g->sql('a', 'TRUNCATE no_key');
 $token = $g->sql('a', 'SELECT replp2p.current_token()');
 $b->safe_psql('first', "SELECT replp2p.wait_for_token('$token', '1 minute')");

@@ -1,5 +1,5 @@
 # Values that other nodes could not read, or would read as other values. They are refused. If they are stored
-# nevertheless, they stop neither capture nor apply.
+# nevertheless, they do not arrive as other values, and do not stop apply.
 use strict;
 use warnings;
 
@@ -116,7 +116,6 @@ cases([qw(a b)],
 		$g->sync;
 		$g->same('t');
 		is($g->sql('b', 'SELECT id, v FROM p ORDER BY id'), "1|new\n3|moved\n9|new", 'rows reach their partitions');
-		is($g->sql('a', 'SELECT skipped_changes FROM replp2p.stat_capture'), 0, 'capture has left nothing out');
 
 		# Only the other node can tell whether it has an object.
 		$g->ddl('CREATE TABLE named (r regclass)');
@@ -130,12 +129,10 @@ cases([qw(a b)],
 	});
 
 cases([qw(a b)], { conf => $Replp2p::UNCHECKED },
-	'No value that a client can store stops capture, and no lock on its type makes capture wait' => sub {
+	'Nested values arrive unchanged, and no lock on their type makes capture wait' => sub {
 		my ($g) = @_;
 
 		$g->ddl(<<~'SQL');
-			CREATE TABLE t (id int PRIMARY KEY);
-			CREATE TABLE vectors (id int PRIMARY KEY, v oidvector);
 			CREATE TABLE pair (n int PRIMARY KEY, gone int, word text);
 			ALTER TABLE pair DROP gone;
 			CREATE DOMAIN good_pair AS pair;
@@ -163,18 +160,6 @@ cases([qw(a b)], { conf => $Replp2p::UNCHECKED },
 		is($g->succeeded($client), 1, 'and returns');
 		$g->set('a', 'synchronous_standby_names', undef);
 		is($g->sql('b', 'TABLE typed ORDER BY id'), $g->sql('a', 'TABLE typed ORDER BY id'), 'the values arrive unchanged');
-
-		SKIP:
-		{
-			my $broken = q{trim_array('1 2'::oidvector, 2)};
-
-			skip 'this server can print the value', 3 if $g->node('a')->psql('postgres', "SELECT $broken") == 0;
-			$g->sql('a', "INSERT INTO vectors VALUES (1, $broken), (2, '1 2'); INSERT INTO t VALUES (1)");
-			ok($g->eventually('b', 'SELECT count(*) = 1 FROM t'), 'a value that the server cannot print stops no other row');
-			is($g->sql('a', q{SELECT status FROM replp2p.health() WHERE check_name = 'tables'}), 'WARNING', 'health() reports it');
-			like($g->node('a')->log_text, qr/a change of table "public.vectors" was not replicated/, 'and the log names the table');
-			$g->sql('a', 'SELECT replp2p.stat_reset()');
-		}
 	},
 
 	# It could be the key of another role's row.
@@ -187,15 +172,21 @@ cases([qw(a b)], { conf => $Replp2p::UNCHECKED },
 			CREATE DOMAIN word AS text;
 			CREATE TYPE span AS RANGE (subtype = text, collation = "C");
 			CREATE FUNCTION zero() RETURNS text RETURN 0::"char"::bpchar::text;
-			CREATE TABLE marks (id int PRIMARY KEY, v text);
 			SQL
 		my @cases = ([ jsonb => q{jsonb_set('{}', ARRAY[%s], '1')} ],
 			[ 'jsonb[]' => q{ARRAY[NULL, jsonb_set('{}', ARRAY[%s], '1')]} ],
 			[ span => q{span('a', %s)} ], [ pair => 'ROW(1, %s)' ], [ 'word[]' => 'ARRAY[%s]' ],
 				[ citext => q{replace(%s, zero(), '2' || zero())::citext} ]);
-		my $skipped = 'SELECT skipped_changes FROM replp2p.stat_capture';
-		my $before = $g->sql('a', $skipped);
 		my $n = 0;
+
+		# verify() prints a value as capture does, which would stop at it.
+		my sub is_unprintable
+		{
+			my ($table, $values, $type) = @_;
+
+			$g->change_alone('a', $table, "INSERT INTO $table VALUES ($values)");
+			like($g->sql_as('postgres', 'a', "SELECT replp2p.verify('$table')"), qr/zero byte/, "a value of type $type is not cut off");
+		}
 
 		foreach my $case (@cases)
 		{
@@ -204,20 +195,14 @@ cases([qw(a b)], { conf => $Replp2p::UNCHECKED },
 			$n++;
 			$g->ddl(sprintf("CREATE TABLE t$n (k $type PRIMARY KEY, who text); INSERT INTO t$n VALUES ($value, 'victim')",
 				q{'id'}));
-			$g->sql('a', sprintf("INSERT INTO t$n VALUES ($value, 'other')", q{'id' || zero()}));
-			$g->ddl("INSERT INTO marks VALUES ($n)");
-			is($g->sql('b', "SELECT who FROM t$n"), 'victim', "a key of type $type does not arrive without its end");
+			is_unprintable("t$n", sprintf("$value, 'other'", q{'id' || zero()}), $type);
 		}
-		is($g->sql('a', $skipped) - $before, $n, 'the changes are reported');
-		$g->ddl(q{CREATE TABLE pages (x xml); INSERT INTO pages VALUES (xmlparse(content 'ab' || zero() || 'cd'));
-			INSERT INTO marks VALUES (0)});
-		is($g->sql('b', 'SELECT count(*) FROM pages'), 0, 'nor does a part of an xml value arrive');
-		like($g->sql_as($g->sql('a', 'SELECT current_user'), 'a', q{SELECT replp2p.verify('t1')}), qr/zero byte/,
-			'verify() does not take them for equal');
+		$g->ddl('CREATE TABLE pages (x xml)');
+		is_unprintable('pages', q{xmlparse(content 'ab' || zero() || 'cd')}, 'xml');
 
 		$g->ddl('CREATE TABLE docs (id int PRIMARY KEY, v text, doc jsonb)');
-		$g->write_at_once(a => q{INSERT INTO docs VALUES (1, zero(), jsonb_set('{}', ARRAY[zero()], '1'))},
-			b => q{INSERT INTO docs VALUES (1, 'b')});
+		$g->change_alone('a', 'docs', q{INSERT INTO docs VALUES (1, zero(), jsonb_set('{}', ARRAY[zero()], '1'))});
+		$g->sql('b', q{INSERT INTO docs VALUES (1, 'b')});
 		ok($g->eventually('a', q{SELECT v = 'b' FROM docs}), 'such a row does not hold up a change of another node');
 	});
 

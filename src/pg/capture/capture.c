@@ -125,7 +125,6 @@
 #include "capture/feed.h"
 #include "capture/memory.h"
 #include "capture/position.h"
-#include "capture/skipped.h"
 #include "capture/tenures.h"
 #include "capture/unguarded.h"
 #include "node/lifecycle/shutdown.h"
@@ -874,7 +873,6 @@ confirm_if_due(RpCapture *capture)
 	Assert(capture->confirm_lsn > capture->confirmed_lsn &&
 		   capture->confirm_lsn <= capture->synced_lsn);
 	rp_versions_sync();
-	rp_skipped_save(capture->node);
 	LogicalConfirmReceivedLocation(capture->confirm_lsn);
 	ReplicationSlotMarkDirty();
 	ReplicationSlotSave();

@@ -51,11 +51,10 @@
  * the old row if the WAL contains it there. Otherwise decode_toast.c decides whether the value is
  * sent, referred to or omitted.
  *
- * Two kinds of changes are not replicated, but counted in RpNodeStats.skipped_changes. One is an
- * update or delete whose old row is needed, but is not in the WAL, or too large to be read there
- * (wal/wal_read.c). The other is a change whose row is too large for a batch, or has a value that
- * the output function of its type rejects. guard/row_size.c refuses most such rows, but not all,
- * and an ERROR would recur at each restart.
+ * Two kinds of changes cannot be sent, and stop capture (unsendable.c). One is an update or delete
+ * whose old row is needed, but is not in the WAL, or too large to be read there (wal/wal_read.c).
+ * The other is a change whose row is too large for a batch, or has a value that the output function
+ * of its type rejects.
  */
 #include "postgres.h"
 
@@ -83,9 +82,9 @@
 #include "capture/feed.h"
 #include "capture/memory.h"
 #include "capture/open_transactions.h"
-#include "capture/skipped.h"
 #include "capture/spool.h"
 #include "capture/unguarded.h"
+#include "capture/unsendable.h"
 #include "capture/value_sender.h"
 #include "node/names.h"
 #include "server/compat_decoding.h"
@@ -106,6 +105,8 @@
 #define CACHES_RESET_US INT64CONST(1000000)
 /* In large transactions, the death of the postmaster is checked after this many changes. */
 #define CHANGES_PER_CHECK 1024
+
+#define NO_OLD_ROW "The old row is not in the WAL, or is too large to be read."
 
 StaticAssertDecl(RP_MAX_BATCH_KB * 1024 * RP_PART_BATCHES + P2P_BATCH_MAX_ROW +
 						 TRANSACTION_OVERHEAD <
@@ -166,13 +167,12 @@ static void put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc de
 					   ReorderBufferChange *change);
 static void put_delete(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc,
 					   ReorderBufferChange *change);
-static void old_row_miss(RpCapture *capture, RpDecodeRelation *entry);
 static void put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change);
 static void item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old_row,
 					 const Row *new_row);
 static void item_discard(RpCapture *capture, const RpDecodeRelation *entry, size_t start);
 static bool is_about_value(const ErrorData *error);
-static void skip_report(const RpDecodeRelation *entry, const char *detail);
+static void change_refuse(RpCapture *capture, const RpDecodeRelation *entry, const char *detail);
 static void relation_describe(RpCapture *capture, RpDecodeRelation *entry);
 static void resolve_toast(RpCapture *capture, RpDecodeRelation *entry, bool has_old);
 static void anchors_make(RpCapture *capture, const RpDecodeRelation *entry);
@@ -253,12 +253,13 @@ is_older_than_catalogs(const RpCapture *capture, const ReorderBufferTXN *txn)
 	return txn->first_lsn < capture->catalogs_lsn;
 }
 
-/* Check that the transaction is the one of the current commit record. */
+/* Check that the transaction is the one of the current commit record, and can be sent. */
 static void
 commit_check(const RpCapture *capture, const ReorderBufferTXN *txn)
 {
 	if (!capture->commit.known || capture->commit.xid != txn->xid || capture->tx.open)
 		elog(ERROR, "decoding transaction %u, which is not at its commit record", txn->xid);
+	rp_unsendable_check(capture->node, txn->xid);
 }
 
 /*
@@ -528,7 +529,7 @@ put_update(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 
 	if (entry->full && old_tuple == NULL)
 	{
-		old_row_miss(capture, entry);
+		change_refuse(capture, entry, NO_OLD_ROW);
 		return;
 	}
 	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.newtuple), desc, entry->new_values,
@@ -550,22 +551,12 @@ put_delete(RpCapture *capture, RpDecodeRelation *entry, TupleDesc desc, ReorderB
 
 	if (change->data.tp.oldtuple == NULL)
 	{
-		old_row_miss(capture, entry);
+		change_refuse(capture, entry, NO_OLD_ROW);
 		return;
 	}
 	heap_deform_tuple(RP_CHANGE_TUPLE(change->data.tp.oldtuple), desc, entry->old_values,
 					  entry->old_nulls);
 	item_put(capture, entry, P2P_TAG_DELETE, &row, NULL);
-}
-
-/* Count a change whose old row is not available. A subscription can make millions of these. */
-static void
-old_row_miss(RpCapture *capture, RpDecodeRelation *entry)
-{
-	rp_skipped_count(capture->node);
-	if (!entry->lacked_old_row)
-		skip_report(entry, "The old row is not in the WAL, or is too large to be read.");
-	entry->lacked_old_row = true;
 }
 
 /* Write the TRUNCATE with which a reload begins. */
@@ -672,11 +663,10 @@ item_discard(RpCapture *capture, const RpDecodeRelation *entry, size_t start)
 		PG_RE_THROW();
 	FlushErrorState();
 	capture->out->writer.length = start;
-	capture->repeatable = false; /* the error can depend on max_stack_depth */
-	rp_skipped_count(capture->node);
-	skip_report(entry, psprintf("Its row cannot be encoded: %s.%s%s", error->message,
-								error->detail != NULL ? " " : "",
-								error->detail != NULL ? error->detail : ""));
+	change_refuse(capture, entry,
+				  psprintf("Its row cannot be encoded: %s.%s%s", error->message,
+						   error->detail != NULL ? " " : "",
+						   error->detail != NULL ? error->detail : ""));
 }
 
 /* Return whether an error says that a value is invalid or too large, so that it would recur. */
@@ -692,14 +682,18 @@ is_about_value(const ErrorData *error)
 			strcmp(error->message_id, "invalid memory alloc request size %zu") == 0);
 }
 
+/* Stop at a change that cannot be sent. In a spool, that waits for the commit. */
 static void
-skip_report(const RpDecodeRelation *entry, const char *detail)
+change_refuse(RpCapture *capture, const RpDecodeRelation *entry, const char *detail)
 {
-	ereport(WARNING, errcode(ERRCODE_DATA_EXCEPTION),
-			errmsg("a change of table \"%s.%s\" was not replicated", entry->description.schema,
-				   entry->description.name),
-			errdetail_internal("%s", detail),
-			errhint("Other nodes do not have this change: see replp2p.verify()."));
+	rp_unsendable_note(top_transaction, capture->spool != NULL ? subtransaction : top_transaction,
+					   psprintf("a change of table \"%s.%s\"", entry->description.schema,
+								entry->description.name),
+					   detail);
+	if (capture->spool == NULL)
+		rp_unsendable_check(capture->node, top_transaction);
+	Assert(capture->spool != NULL);
+	capture->repeatable = false; /* an error can depend on max_stack_depth */
 }
 
 /* Describe the table in the body, unless the body does so already. */

@@ -72,9 +72,8 @@ typedef struct RpDecodeRelation
 	 * from a holder (placement/access.c).
 	 */
 	bool is_shell;
-	bool has_counters;   /* the table has counter columns; implies `full` */
-	bool by_column;      /* the table has this conflict handler; implies `full` */
-	bool lacked_old_row; /* the log has named the table, because the WAL lacked an old row */
+	bool has_counters; /* the table has counter columns; implies `full` */
+	bool by_column;    /* the table has this conflict handler; implies `full` */
 
 	/* RpBody.number of the last body that describes the table. */
 	uint64 body;

@@ -7,7 +7,8 @@
  *
  * A write inside a speculative insertion. INSERT ... ON CONFLICT stores a row, evaluates its index
  * expressions, and then confirms the row. Decoding expects no other change in between. If there is
- * one, we tell it that the insertion has failed. A row that is confirmed later counts as skipped.
+ * one, we tell it that the insertion has failed. A row that is confirmed later cannot be sent.
+ * guard/speculation.c refuses such a write to clients.
  *
  * Logical messages. Decoding reads thousands of spilled changes back at once, whatever their size.
  * So it gets no message of a user. Our own ones contain only the position of a TOAST value.
@@ -42,7 +43,7 @@
 #include "capture/decode_toast.h"
 #include "capture/feed.h"
 #include "capture/open_transactions.h"
-#include "capture/skipped.h"
+#include "capture/unsendable.h"
 #include "node/progress/progress.h"
 #include "server/compat_decoding.h"
 #include "server/reorder_buffer.h"
@@ -99,16 +100,6 @@ heap_event(XLogReaderState *reader)
 	}
 }
 
-static void
-abandoned_row_report(RpCapture *capture)
-{
-	rp_skipped_count(capture->node);
-	ereport(WARNING, errcode(ERRCODE_DATA_EXCEPTION),
-			errmsg("a row of INSERT ... ON CONFLICT was not replicated"),
-			errdetail("A function of an index has written to a table during the insertion."),
-			errhint("Other nodes do not have this change: see replp2p.verify()."));
-}
-
 /*
  * Feed a change of a table in this database. While decoding waits for the result of a speculative
  * insertion, the output_plugin_private of the top-level transaction is the xid of that insertion.
@@ -130,9 +121,11 @@ change_feed(RpCapture *capture, HeapEvent event)
 	if (event == SPECULATION_SUCCEEDS && xid != awaited)
 	{
 		/* a row of apply would not have been sent anyway */
-		if (capture->caught_up &&
+		if (top != NULL &&
 			!decoding->callbacks.filter_by_origin_cb(decoding, XLogRecGetOrigin(decoding->reader)))
-			abandoned_row_report(capture);
+			rp_unsendable_note(
+				top->xid, XLogRecGetXid(decoding->reader), "a row of INSERT ... ON CONFLICT",
+				"A function of an index has written to a table during the insertion.");
 		return;
 	}
 	LogicalDecodingProcessRecord(decoding, decoding->reader);

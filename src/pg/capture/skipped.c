@@ -1,10 +1,9 @@
 /*
  * skipped.c
- *	  Counts the changes that capture could not replicate.
+ *	  The number of changes that version 0.2 has left out.
  *
- * The nodes still differ after a restart, so health() must still report these changes. Capture
- * cannot write to tables. It keeps the count in a file, as 8 bytes in the order of the machine. The
- * first change is saved at once. So a crash can make the count inexact, but never zero.
+ * The nodes still differ after an update, so health() must still report these changes. Their number
+ * is in a file, as 8 bytes in the order of the machine. Nothing adds to it (unsendable.c).
  */
 #include "postgres.h"
 
@@ -14,11 +13,10 @@
 
 #define SKIPPED_FILE "skipped"
 
-static uint64 saved = 0; /* what capture has last read or written */
-
 void
 rp_skipped_load(RpNode *node)
 {
+	uint64 saved;
 	int length = rp_file_read(node->dboid, SKIPPED_FILE, &saved, sizeof(saved));
 
 	if (length != sizeof(saved))
@@ -27,26 +25,6 @@ rp_skipped_load(RpNode *node)
 		pg_atomic_write_u64(&node->stats->skipped_changes, saved);
 }
 
-void
-rp_skipped_count(RpNode *node)
-{
-	if (pg_atomic_fetch_add_u64(&node->stats->skipped_changes, 1) == 0)
-		saved = 0; /* a reset has removed the file */
-	if (saved == 0)
-		rp_skipped_save(node);
-}
-
-void
-rp_skipped_save(RpNode *node)
-{
-	uint64 count = pg_atomic_read_u64(&node->stats->skipped_changes);
-
-	if (count != saved)
-		rp_file_write(node->dboid, SKIPPED_FILE, &count, sizeof(count));
-	saved = count;
-}
-
-/* In this order, the file of a later change is never removed. */
 void
 rp_skipped_reset(RpNode *node)
 {

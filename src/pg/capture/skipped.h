@@ -1,6 +1,6 @@
 /*
  * skipped.h
- *	  Counts the changes that capture could not replicate.
+ *	  The number of changes that version 0.2 has left out.
  */
 #ifndef RP_CAPTURE_SKIPPED_H
 #define RP_CAPTURE_SKIPPED_H
@@ -11,10 +11,6 @@
 
 /* Read the count from before a restart of the server. Capture calls this when it starts. */
 void rp_skipped_load(RpNode *node);
-/* Count one change. */
-void rp_skipped_count(RpNode *node);
-/* Make the count durable. Capture calls this before it confirms its slot. */
-void rp_skipped_save(RpNode *node);
 /* Set the count to zero. Any process may call this, but not with an LWLock. */
 void rp_skipped_reset(RpNode *node);
 

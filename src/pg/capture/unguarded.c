@@ -12,8 +12,8 @@
  * before the node accepts a write. Its begin is the first record after the previous gap that marks
  * a shutdown, or the end of a recovery. Capture stores that when it reads the record.
  *
- * A change in a gap is sent like any other, and health() asks to compare its table. For example,
- * the WAL can lack the old rows of a table without a key.
+ * A change in a gap is sent like any other, and health() asks to compare its table. If the WAL
+ * lacks the old row of a table without a key, capture stops (unsendable.c).
  *
  * But only the leader may change its tables. Such a change has not waited for a majority, and can
  * be concurrent with the leader's, so that only a part of its transaction would win. Capture stops

@@ -6,20 +6,24 @@
  * tables of a statement is overridden while it runs (server/replica_identity.c). If an override is
  * lost, the statement fails.
  *
- * A writer that does not use the executor, such as a subscription, is not covered. Capture counts
- * its updates and deletes as skipped, and health() reports them.
+ * A subscription does not use the executor. So its commit fails if it has updated or deleted rows
+ * of such a table. It tries again, and succeeds when the table has REPLICA IDENTITY FULL.
  *
  * schema/send/key_index.c gives a key to tables that have a suitable index.
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "access/transam.h"
 #include "catalog/pg_publication.h"
 #include "executor/executor.h"
+#include "utils/fmgrprotos.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "guard/keyless.h"
 #include "node/shmem.h"
+#include "server/processes.h"
 #include "server/replica_identity.h"
 #include "tables/excluded.h"
 #include "tables/replica_identity.h"
@@ -79,6 +83,38 @@ rp_keyless_partition_override(EState *estate, Relation partition)
 	rp_identity_validate(partition);
 	if (lacks_key(partition) && !refuses_updates(partition))
 		table_override(estate, partition);
+}
+
+/* Return whether this process has changed rows since it last reported its statistics. */
+static bool
+has_changed(Oid relid)
+{
+	Datum table = ObjectIdGetDatum(relid);
+
+	return DatumGetInt64(DirectFunctionCall1(pg_stat_get_xact_tuples_updated, table)) > 0 ||
+		   DatumGetInt64(DirectFunctionCall1(pg_stat_get_xact_tuples_deleted, table)) > 0;
+}
+
+void
+rp_keyless_subscription_check(const char *subscription)
+{
+	const ListCell *cell;
+
+	foreach(cell, rp_node_current() != NULL ? rp_own_written_relations() : NIL)
+	{
+		Relation rel;
+
+		if (get_rel_relkind(lfirst_oid(cell)) != RELKIND_RELATION || !has_changed(lfirst_oid(cell)))
+			continue;
+		rel = table_open(lfirst_oid(cell), NoLock);
+		if (lacks_key(rel))
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("subscription \"%s\" cannot update or delete rows of table \"%s\"",
+						   subscription, RelationGetRelationName(rel)),
+					errdetail("The table has no key, so other nodes could not find these rows."),
+					errhint("Run ALTER TABLE ... REPLICA IDENTITY FULL, or add a primary key."));
+		table_close(rel, NoLock);
+	}
 }
 
 static void

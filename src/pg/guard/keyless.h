@@ -21,5 +21,7 @@ void rp_keyless_call(QueryDesc *query, void (*function)(void *arg), void *arg);
  * present rp_keyless_call() ends. A partition does not inherit the replica identity.
  */
 void rp_keyless_partition_override(EState *estate, Relation partition);
+/* Before a subscription commits: ERROR if it has changed rows without logging the old ones. */
+void rp_keyless_subscription_check(const char *subscription);
 
 #endif /* RP_GUARD_KEYLESS_H */

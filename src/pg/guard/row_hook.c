@@ -22,6 +22,7 @@
 #include "guard/row_hook.h"
 #include "guard/row_size.h"
 #include "guard/row_values.h"
+#include "guard/speculation.h"
 #include "guard/unchanged_values.h"
 #include "node/shmem.h"
 #include "node/workers/worker.h"
@@ -59,10 +60,16 @@ static void
 before_update(void *arg, TupleTableSlot *row)
 {
 	RpRowTarget *target = arg;
+	const ResultRelInfo *table = target->result;
 
 	rp_row_check(target, row);
-	if (OidIsValid(target->rel->rd_rel->reltoastrelid))
-		rp_unchanged_values_note(target->rel, row);
+	if (!OidIsValid(target->rel->rd_rel->reltoastrelid))
+		return;
+	rp_update_size_check(target,
+						 table->ri_onConflict != NULL ? table->ri_onConflict->oc_Existing
+													  : table->ri_oldTupleSlot,
+						 row);
+	rp_unchanged_values_note(target->rel, row);
 }
 
 /* Return the description of a table for the guards, in the memory of its statement. */
@@ -73,6 +80,7 @@ target_make(EState *estate, const ResultRelInfo *table)
 	RpRowTarget *target = palloc_object(RpRowTarget);
 
 	*target = rp_row_target(table->ri_RelationDesc);
+	target->result = table;
 	MemoryContextSwitchTo(old);
 	return target;
 }
@@ -120,6 +128,8 @@ modify_prepare(ModifyTableState *modify)
 
 	if (modify->operation == CMD_DELETE || rp_shared == NULL || rp_node_current() == NULL)
 		return;
+	if (((ModifyTable *) modify->ps.plan)->onConflictAction != ONCONFLICT_NONE)
+		rp_speculation_expect();
 	if (modify->operation == CMD_INSERT && modify->mt_partition_tuple_routing != NULL)
 		rp_routing_watch_insert(modify, partition_watch);
 	/* MERGE inserts there if the table has children */

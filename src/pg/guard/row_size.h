@@ -16,5 +16,7 @@
  * The row must be deformed. Allocates in CurrentMemoryContext.
  */
 void rp_row_size_check(RpRowTarget *target, const TupleTableSlot *row);
+/* Likewise for an update, if it also sends its old row. */
+void rp_update_size_check(RpRowTarget *target, TupleTableSlot *old_row, const TupleTableSlot *row);
 
 #endif /* RP_GUARD_ROW_SIZE_H */

@@ -17,6 +17,7 @@ typedef struct RpRowTarget
 	TupleDesc columns;    /* of the rows */
 	bool is_looked_up;    /* the next field is valid */
 	bool is_replicated;
+	const struct ResultRelInfo *result; /* of the executor, or NULL */
 } RpRowTarget;
 
 /* Describe a table that stays open. */

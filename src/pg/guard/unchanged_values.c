@@ -45,7 +45,7 @@ value_note(RpNode *node, Relation rel, Form_pg_attribute att, struct varlena *va
 	RpAnchorKey key;
 
 	VARATT_EXTERNAL_GET_POINTER(pointer, value);
-	/* capture reports a row with a larger value as too large */
+	/* a row with a larger value is too large to be sent */
 	if (pointer.va_toastrelid != rel->rd_rel->reltoastrelid ||
 		VARATT_EXTERNAL_GET_EXTSIZE(pointer) > P2P_BATCH_MAX_BODY)
 		return;

@@ -40,6 +40,7 @@
 #include "utils/rel.h"
 
 #include "guard/output_settings.h"
+#include "guard/speculation.h"
 #include "guard/writes.h"
 #include "join/schema/guard.h"
 #include "leader/statement.h"
@@ -251,6 +252,7 @@ target_check(Oid relid, bool stores_rows)
 {
 	rp_own_table_check(relid);
 	aside_check(relid);
+	rp_speculation_check(relid);
 	if (stores_rows)
 		rp_output_settings_check(relid);
 }
@@ -352,7 +354,10 @@ rp_write_guard_utility(RpUtilityCall *call)
 	Node *statement = call->planned->utilityStmt;
 
 	if (!only_reads(statement))
+	{
 		peer_code_check(statement);
+		rp_speculation_check(InvalidOid);
+	}
 	if (rp_in_worker && rp_ordinary_code_is_running() &&
 		(rp_command_changes_schema(statement) || rp_clustered_by(statement)))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -115,7 +115,8 @@ static const RpKind kinds[] = {
 	[P2P_FOUND_CAPTURE_STUCK] =
 		{"capture", CRITICAL, NO_LONGER "the capture worker fails after each start{more}",
 		 "If files were removed from pg_wal, copy them back from the archive. "
-		 "If that is impossible: " RP_REJOIN_HINT},
+		 "If a change has an invalid value, correct its row with replp2p.allow_lost_writes. "
+		 "If capture still fails: " RP_REJOIN_HINT},
 	[P2P_FOUND_UNGUARDED_WRITES] =
 		{"capture", CRITICAL,
 		 "tables of the leader were written on this node while its server ran without "
@@ -370,8 +371,7 @@ static const RpKind kinds[] = {
 		{"tables", WARN,
 		 "changes that were not replicated, because the WAL lacks their old row, or their row is "
 		 "invalid or too large: {1}",
-		 "If a subscription writes to tables without a key, set REPLICA IDENTITY FULL for them. "
-		 "The server's log names the tables. "
+		 "Version 0.2 has left them out, and the server's log names the tables. "
 		 "The nodes may differ in the rows of these changes. "
 		 "replp2p.stat_reset() sets the count to zero."},
 	[P2P_FOUND_NO_LEADER] = {"leader", CRITICAL, "no leader is known, so writes are refused{more}",

@@ -219,6 +219,25 @@ rp_own_written_relations(void)
 	return relations;
 }
 
+bool
+rp_own_insertion_is_speculative(void)
+{
+	bool found = false;
+
+	for (int partition = 0; partition < NUM_LOCK_PARTITIONS; partition++)
+	{
+		PROCLOCK *own = NULL;
+
+		if (lock_next(MyProc, partition, NULL) == NULL)
+			continue;
+		LWLockAcquire(LockHashPartitionLockByIndex(partition), LW_SHARED);
+		while ((own = lock_next(MyProc, partition, own)) != NULL)
+			found |= own->tag.myLock->tag.locktag_type == LOCKTAG_SPECULATIVE_TOKEN;
+		LWLockRelease(LockHashPartitionLockByIndex(partition));
+	}
+	return found;
+}
+
 /* As the server's set_indexsafe_procflags(), which is not exported. */
 void
 rp_process_builds_safe_index(void)

@@ -30,6 +30,8 @@ bool rp_process_waits_for_lock(void);
 bool rp_own_lock_is_waited_for(void);
 /* Return the relations of users that this process has locked in ROW EXCLUSIVE mode, by OID. */
 List *rp_own_written_relations(void);
+/* Return whether INSERT ... ON CONFLICT of this process has stored a row, but not confirmed it. */
+bool rp_own_insertion_is_speculative(void);
 
 /* `process` is the number of an entry. It is at least MaxBackends for a prepared transaction. */
 typedef void (*RpHeldLockVisitor)(int process, const LOCKTAG *tag, LOCKMASK modes, void *context);

@@ -11,7 +11,7 @@
  * On PostgreSQL 15, every role can write a record that is too large for any reader, in any
  * database: a logical message, or an update or delete with a huge old row. The message or the old
  * row is at the end of the record. So the reader gets the record without it
- * (server/huge_record.c). Our own messages are small, and capture reports a change that lacks its
+ * (server/huge_record.c). Our own messages are small, and capture stops at a change that lacks its
  * old row.
  *
  * Called by capture, for decoding and for the creation of its slot, and by batch_note.c.

@@ -260,7 +260,9 @@ entry_publish(Resend *resend, RpOpenRelation *open, RpArg id)
 	unit = DatumGetInt32(rp_column(0, 3));
 	rp_catalog_close(&catalog);
 	open->estate->es_output_cid = GetCurrentCommandId(true);
-	if (rp_attempt_catch_lasting(row_decode, &(Saved) {open, body}))
+	if (VARSIZE(body) > P2P_BATCH_MAX_ROW)
+		unit_withhold(resend, unit, "one of these rows is too large to be replicated");
+	else if (rp_attempt_catch_lasting(row_decode, &(Saved) {open, body}))
 		row_write(resend, open, is_delete, unit);
 	else
 		unit_withhold(resend, unit, "one of these rows has a value that other nodes cannot read");
