@@ -231,7 +231,7 @@ deadline_renew(RpTransport *transport, const RpConnectTarget *target)
 {
 	Addresses addresses = addresses_read(transport->conn);
 	const char *given = rp_dsn_option(addresses.options, "connect_timeout");
-	int64 timeout_s = given != NULL ? Min(strtol(given, NULL, 10), INT_MAX) : 0;
+	int64 timeout_s = given != NULL ? Min(strtol(given, NULL, 10), PG_INT32_MAX) : 0;
 
 	if (timeout_s <= 0)
 		timeout_s = target->timeout_s > 0 ? target->timeout_s : rp_connect_timeout_s;
