@@ -52,6 +52,7 @@
 #include "membership/membership.h"
 #include "membership/others.h"
 #include "membership/stability.h"
+#include "membership/start_check.h"
 #include "node/identity.h"
 #include "node/lifecycle/shutdown.h"
 #include "node/local_node.h"
@@ -313,6 +314,7 @@ gossip_exchange_messages(Gossip *gossip)
 	int64 closures_due_us;
 	int64 deadlocks_due_us;
 	int64 locks_due_us;
+	int64 check_due_us;
 
 	if (gossip->life == NULL)
 		gossip_prepare(gossip);
@@ -323,6 +325,7 @@ gossip_exchange_messages(Gossip *gossip)
 		rp_pull_commit(gossip->pull); /* it acknowledges what is stored, and not yet applied */
 	if (gossip_absorb_states(gossip, &changed))
 		rp_majority_update(gossip->node);
+	check_due_us = rp_start_check_step(gossip->node, !rp_restored_is_unproven());
 	is_tick = rp_monotonic_us() >= gossip->tick_due_us;
 	/* first, because a shutdown waits for the end of the turn */
 	closures_due_us = rp_closure_requests_step(gossip->node);
@@ -347,7 +350,7 @@ gossip_exchange_messages(Gossip *gossip)
 
 	due_us = Min(gossip->tick_due_us, rp_turn_voting_due_us());
 	due_us = Min(due_us, Min(closures_due_us, deadlocks_due_us));
-	due_us = Min(due_us, locks_due_us);
+	due_us = Min(due_us, Min(locks_due_us, check_due_us));
 	if (rp_pull_due_us(gossip->pull) != 0)
 		due_us = Min(due_us, rp_pull_due_us(gossip->pull));
 	left_us = due_us - rp_monotonic_us();

@@ -256,6 +256,12 @@ question_begin(RpNode *node, const RpIdentity *me)
 	MemoryContextSwitchTo(old);
 }
 
+bool
+rp_restored_is_unproven(void)
+{
+	return question.is_ahead && question.is_answered;
+}
+
 RpLink *
 rp_restored_link(void)
 {

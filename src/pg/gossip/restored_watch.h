@@ -19,6 +19,9 @@
  */
 bool rp_restored_watch(RpNode *node, const RpIdentity *me);
 
+/* Return whether a member that advertised more transactions was asked, and has answered. */
+bool rp_restored_is_unproven(void);
+
 /*
  * Return the link on which rp_restored_watch() is asking a member for a batch of this node, or
  * NULL. Wait for this link together with the links to all members, and then call

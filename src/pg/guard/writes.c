@@ -63,14 +63,15 @@
 /* The node has accepted writes when a statement of this transaction began to write. */
 static bool was_accepted = false;
 
-/* Return whether this process serves a client, and the node refuses writes of clients now. */
+/* Return whether this process serves a client, and the node refuses its writes now, or may do so.
+ */
 static bool
 client_is_refused(void)
 {
 	bool is_refused = !rp_in_worker && rp_write_refusal_now() != NULL;
 
 	was_accepted |= !is_refused;
-	return is_refused;
+	return is_refused || rp_writer_must_wait();
 }
 
 void
@@ -161,7 +162,7 @@ worker_table_check(Oid relid)
 	bypass_check(relid);
 }
 
-/* Check a write by a client, after rp_write_refusal_now() has returned a reason to refuse it. */
+/* Check a write by a client that may have to be refused. */
 static void
 client_table_check(Oid relid)
 {
@@ -459,7 +460,7 @@ rp_write_guard_xact_event(XactEvent event)
 		return;
 	refusal = rp_write_refusal_now();
 	/* a transaction whose writes were accepted may commit, as long as they reach the group */
-	if (refusal == NULL || (had_been_accepted && !refusal->is_cut_off))
+	if (refusal == NULL ? !rp_writer_must_wait() : had_been_accepted && !refusal->is_cut_off)
 		return;
 	foreach(cell, rp_written_tables())
 	{

@@ -67,6 +67,7 @@ typedef struct RpClones
 	 * is written before `decided`.
 	 */
 	pg_atomic_uint32 decided_alone;
+	pg_atomic_uint64 confirmation; /* of this start, by a member: start_check.c */
 } RpClones;
 
 /* A clone that has been silent for this many microseconds is considered stopped. */

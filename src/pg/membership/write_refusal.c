@@ -31,6 +31,7 @@
 
 #include "membership/evict.h"
 #include "membership/majority.h"
+#include "membership/start_check.h"
 #include "membership/write_refusal.h"
 #include "node/local_node.h"
 #include "node/names.h"
@@ -89,6 +90,11 @@ static const RpWriteRefusal of_start = {
 	"this node does not accept writes, because it has not started",
 	"Its workers have not checked its key, its replication slot and its change log.",
 	"Use another node. If this continues, see replp2p.health() and the server log.", true};
+
+static const RpWriteRefusal of_doubt = {
+	"this node does not accept writes, because it may have been restored from an older backup",
+	"Another node has more transactions of this node than its own change log.",
+	"Use another node. If this continues, see replp2p.health().", true};
 
 static const RpWriteRefusal of_autovacuum = {
 	"this node does not accept writes of autovacuum, because it is the leader",
@@ -322,7 +328,7 @@ rp_write_refusal_now(void)
 }
 
 const RpWriteRefusal *
-rp_write_refusal(void)
+rp_write_refusal_once_started(void)
 {
 	const RpWriteRefusal *refusal = rp_write_refusal_now();
 	int64 until_us;
@@ -336,12 +342,31 @@ rp_write_refusal(void)
 	return refusal;
 }
 
+bool
+rp_writer_must_wait(void)
+{
+	return rp_confirmation_is_due(rp_node_current()) && !rp_in_worker && !rp_allow_lost_writes;
+}
+
+const RpWriteRefusal *
+rp_write_refusal(void)
+{
+	const RpWriteRefusal *refusal = rp_write_refusal_once_started();
+
+	/* a follower has tables that are writable anywhere */
+	if ((refusal != NULL && !refusal->is_follower) || !rp_writer_must_wait())
+		return refusal;
+	return rp_start_check_await(rp_monotonic_us() + START_TIMEOUT_US) ? rp_write_refusal_now()
+																	  : &of_doubt;
+}
+
 void
 rp_write_refuse_if_unready(void)
 {
 	const RpWriteRefusal *refusal = rp_write_refusal();
 
-	if (refusal == &of_start || refusal == &of_join || refusal == &of_rejoin)
+	if (refusal == &of_start || refusal == &of_doubt || refusal == &of_join ||
+		refusal == &of_rejoin)
 		rp_write_refuse(refusal);
 }
 

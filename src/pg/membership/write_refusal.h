@@ -30,7 +30,11 @@ typedef struct RpWriteRefusal
 const RpWriteRefusal *rp_write_refusal_now(void);
 
 /* Like rp_write_refusal_now(), but wait some seconds for a node that is just starting. */
+const RpWriteRefusal *rp_write_refusal_once_started(void);
+/* The same for a writer, which also waits for the confirmation of a member: start_check.c. */
 const RpWriteRefusal *rp_write_refusal(void);
+/* Return whether this process would wait for that confirmation now. */
+bool rp_writer_must_wait(void);
 /* ERROR if rp_write_refusal() has a reason. */
 void rp_write_require(void);
 /* ERROR if the node refuses writes because it joins, or has not started. */

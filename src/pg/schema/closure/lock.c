@@ -21,17 +21,15 @@
  */
 #include "postgres.h"
 
-#include "access/xlog.h"
 #include "miscadmin.h"
 #include "storage/proc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
+#include "membership/start_check.h"
 #include "membership/write_refusal.h"
-#include "node/local_node.h"
 #include "node/progress/contacts.h"
 #include "node/status/faults.h"
-#include "node/status/protocol.h"
 #include "schema/closure/gate.h"
 #include "schema/closure/lock.h"
 #include "schema/closure/own_closure.h"
@@ -39,7 +37,6 @@
 #include "schema/closure/writers.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
-#include "support/wait.h"
 
 /* A member that has just started confirms nothing for about so long. */
 #define BEHIND_US (5 * USECS_PER_SEC)
@@ -48,9 +45,7 @@
 #define ROUND_TRIP_US (2 * USECS_PER_SEC)
 /* A longer time between two looks at a member means that no session has waited in between. */
 #define LONGEST_LOOK_US 200000
-#define START_LOOK_MS 20
 
-static bool is_starting(RpNode *node);
 static List *awaited_members(RpNode *node);
 static bool confirmations_look(const RpGroupLock *lock, const List *tables);
 static bool member_is_awaited(RpNode *node, int slot, bool has_answered);
@@ -65,19 +60,15 @@ patience_us(void)
 RpNode *
 rp_group_lock_node(void)
 {
-	int64 deadline_us = rp_monotonic_us() + patience_us();
 	bool has_others = false;
 	RpNode *node;
 
-	while (is_starting(node = rp_node_current()))
+	if (!rp_start_check_await(rp_monotonic_us() + patience_us()))
 	{
-		if (rp_monotonic_us() >= deadline_us)
-		{
-			rp_write_refuse_if_unready();
-			return NULL;
-		}
-		rp_pause(START_LOOK_MS, RP_WAIT_NODE_STATUS);
+		rp_write_refuse_if_unready();
+		return NULL;
 	}
+	node = rp_node_current();
 	if (node == NULL || rp_node_faults(node) != 0)
 		return NULL;
 	LWLockAcquire(&node->lock, LW_SHARED);
@@ -86,16 +77,6 @@ rp_group_lock_node(void)
 	has_others &= node->status == RP_NODE_ACTIVE || node->status == RP_NODE_LEAVING;
 	LWLockRelease(&node->lock);
 	return has_others ? node : NULL;
-}
-
-/* Return whether the workers have yet to load the members and the group's protocol version. */
-static bool
-is_starting(RpNode *node)
-{
-	if (node == NULL || rp_node_status(node) == RP_NODE_NONE)
-		return !RecoveryInProgress() && rp_local_node_exists();
-	return rp_node_status(node) == RP_NODE_ACTIVE && rp_node_faults(node) == 0 &&
-		   rp_protocol_group(node) == 0;
 }
 
 static bool

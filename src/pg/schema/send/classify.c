@@ -91,7 +91,7 @@ precedes_group(void)
 {
 	RpNode *node;
 
-	if (rp_write_refusal() != NULL)
+	if (rp_write_refusal_once_started() != NULL)
 		return false;
 	node = rp_node_current();
 	return node == NULL ||
