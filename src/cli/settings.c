@@ -7,7 +7,8 @@
  * program looks for obstacles first, and takes the setting back if no connection appears.
  *
  * A later run, on any machine, must tell the program's settings from the user's own. So each has
- * a note beside it in postgresql.auto.conf: a custom setting with the former value.
+ * a note beside it in postgresql.auto.conf: a custom setting with the former value. The server
+ * reads the note of synchronous_standby_names, too (pg/sync/demand.c).
  */
 #include "postgres_fe.h"
 

@@ -93,6 +93,7 @@
 #include "server/replica_identity.h"
 #include "server/xact_flags.h"
 #include "subjects.h"
+#include "sync/demand.h"
 #include "utility_steps.h"
 #include "wal/local_deletes.h"
 
@@ -137,6 +138,7 @@ utility_execute(RpUtilityCall *call)
 static const RpUtilityStep transaction_steps[] = {
 	rp_leader_utility,
 	rp_shell_transaction_utility,
+	rp_demand_transaction_utility,
 	/* needs the position of the WAL directly after COMMIT PREPARED */
 	rp_deletes_transaction_utility,
 	utility_execute,

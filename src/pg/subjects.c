@@ -264,6 +264,8 @@ rp_shmem_startup(void)
 	{
 		memset(subjects, 0, subjects_size());
 		shared->sync = &subjects->sync;
+		for (int i = 0; i < RP_DEMAND_COUNTERS; i++)
+			pg_atomic_init_u32(&shared->sync->demands[i], 0);
 		shared->rejoin = &subjects->rejoin;
 		shared->sessions = (RpSession *) &subjects->nodes[shared->max_nodes];
 		shared->lock_sessions = (RpLockSession *) &shared->sessions[MaxBackends];

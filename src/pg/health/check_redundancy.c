@@ -23,6 +23,7 @@
 #include "schema/turn/turn_owner.h"
 #include "support/settings.h"
 #include "sync/acked.h"
+#include "sync/demand.h"
 
 /* How far one need is from being broken. */
 typedef struct Margin
@@ -228,7 +229,7 @@ commits_margin(RpNode *node, const RpNodeView *view, bool has_leader)
 
 	/* on a leader, the majority replaces replp2p.synchronous_nodes for what must be stored */
 	if (!rp_sync_is_wanted() || synchronous_commit <= SYNCHRONOUS_COMMIT_LOCAL_FLUSH ||
-		(has_leader && !awaits_apply))
+		((has_leader || rp_waits_only_on_demand(node)) && !awaits_apply))
 		return unlimited;
 	needed = rp_acked_votes(node, awaits_apply ? RP_ACK_APPLIED : RP_ACK_STORED, votes);
 	margin = quorum_margin(view, votes, needed, "synchronous nodes");

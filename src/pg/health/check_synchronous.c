@@ -14,6 +14,7 @@
 #include "node/progress/sync_state.h"
 #include "support/monotonic.h"
 #include "sync/acked.h"
+#include "sync/demand.h"
 
 #define EVICTED_HINT \
 	"No member acknowledges what an evicted node commits. " \
@@ -74,6 +75,8 @@ rp_check_synchronous(RpHealthRun *run)
 	if (sync.walsender == 0)
 		rp_found(run, P2P_FOUND_COMMITS_UNSEEN,
 				 (RpFacts) {.more = rp_because(sync.last_error.message)});
+	if (rp_waits_only_on_demand(run->node) && !rp_demand_exists(run->node))
+		return;
 	if (rp_acked_is_impossible(run->node, sync.waits_us != 0 ? sync.waits_for : RP_ACK_STORED,
 							   &needed, &others))
 		rp_found(run, P2P_FOUND_FEW_TO_AWAIT, (RpFacts) {.number1 = needed, .number2 = others});

@@ -14,7 +14,7 @@
  * gets no answer unless the commit is chosen.
  *
  * On the other nodes, a commit waits for no member unless its role, database or session asks for
- * it.
+ * it. sync/demand.c decides for the other databases of the server.
  */
 #include "postgres.h"
 
@@ -26,7 +26,6 @@
 #include "replication/syncrep.h"
 #include "storage/ipc.h"
 #include "storage/pmsignal.h"
-#include "utils/guc_tables.h"
 
 #include "leader/catalog_upkeep.h"
 #include "leader/commit.h"
@@ -40,8 +39,8 @@
 #include "node/workers/worker.h"
 #include "schema/send/outgoing.h"
 #include "server/interrupts.h"
-#include "server/setting_records.h"
 #include "support/wait.h"
+#include "sync/demand.h"
 #include "wal/wal_note.h"
 
 #define LOOK_MS 20
@@ -80,25 +79,6 @@ shield_raise(void)
 	is_shielded = true;
 	CHECK_FOR_INTERRUPTS();
 	rp_cancel_withdraw();
-}
-
-static void
-level_set(const char *level)
-{
-	(void) set_config_option("synchronous_commit", level, PGC_USERSET, PGC_S_SESSION,
-							 GUC_ACTION_LOCAL, true, 0, false);
-}
-
-/* Return whether this commit would wait for members only because a leader needs the sync worker. */
-static bool
-waits_unasked(void)
-{
-	static const struct config_generic *setting = NULL;
-
-	if (setting == NULL)
-		setting = rp_setting_find("synchronous_commit");
-	return synchronous_commit == SYNCHRONOUS_COMMIT_ON && setting->source < PGC_S_GLOBAL &&
-		   rp_sync_is_wanted() && SyncRepConfig->nmembers == 1;
 }
 
 /*
@@ -175,7 +155,7 @@ commit_begin(bool prepares)
 		synchronous_commit = Min(synchronous_commit, SYNCHRONOUS_COMMIT_LOCAL_FLUSH);
 	if (!prepares && !rp_in_worker && rp_sync_is_wanted() && rp_xact_is_catalog_upkeep())
 	{
-		level_set("local");
+		rp_commit_level_set("local");
 		return;
 	}
 	if (rp_outgoing_changes_schema() && rp_client_node() != NULL)
@@ -203,8 +183,8 @@ commit_begin(bool prepares)
 				errhint("Use another node."));
 	if (election.state == P2P_ELECTION_LEADING)
 		tenure = election.tenure;
-	else if (waits_unasked())
-		level_set("local");
+	else if (rp_commits_wait_unasked())
+		rp_commit_level_set("local");
 }
 
 /* Let the client have its answer only if the commit is chosen. No ERROR is possible any more. */
@@ -230,6 +210,7 @@ commit_end(void)
 	rp_leader_xact_forget();
 	rp_catalog_upkeep_forget();
 	rp_ids_forget();
+	rp_demand_end();
 	if (node == NULL)
 		return;
 	node = NULL;
@@ -259,10 +240,13 @@ rp_leader_xact_event_last(XactEvent event)
 	if (event == XACT_EVENT_PRE_COMMIT && tenure != 0)
 	{
 		if (synchronous_commit < SYNCHRONOUS_COMMIT_REMOTE_WRITE)
-			level_set("on");
+			rp_commit_level_set("on");
 		rp_wal_note_tenure(tenure);
 		shield_raise();
 	}
+	if ((event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE) &&
+		(TransactionIdIsValid(GetTopTransactionIdIfAny()) || event == XACT_EVENT_PRE_PREPARE))
+		rp_demand_begin(tenure != 0);
 	if (event == XACT_EVENT_COMMIT && tenure != 0)
 		chosen_await();
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)

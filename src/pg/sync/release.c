@@ -4,7 +4,8 @@
  *
  * A server has one position for all databases. It is the one before which every commit of every
  * node is acknowledged (acked.c), or the flush position if none is outstanding. The commits of a
- * leader wait until they are chosen, in place of being stored.
+ * leader wait until they are chosen, in place of being stored. Beside a leader, another node counts
+ * only while one of its commits waits (demand.c).
  *
  * The process that learns of an acknowledgement does this itself, so a commit needs no further
  * wake-up. Several processes can report at once, and in any order. That is safe, because a position
@@ -20,6 +21,7 @@
 #include "node/progress/leadership.h"
 #include "server/walsender_slot.h"
 #include "sync/acked.h"
+#include "sync/demand.h"
 #include "sync/release.h"
 
 /*
@@ -50,6 +52,16 @@ lsn_lower(XLogRecPtr *lsn, XLogRecPtr limit)
 	*lsn = Min(*lsn, limit);
 }
 
+static void
+reach_lower(RpReach *reach, RpAckKind kind, RpNode *node, bool counts)
+{
+	XLogRecPtr lsn = rp_acked_lsn(node, kind, reach->flushed);
+
+	lsn_lower(&reach->acked[kind], lsn);
+	if (counts)
+		lsn_lower(&reach->released[kind], lsn);
+}
+
 /*
  * The flush position is read first. So a node that begins to lead meanwhile has no commit of its
  * tenure before the result.
@@ -59,19 +71,24 @@ rp_reach_find(void)
 {
 	XLogRecPtr flushed = GetFlushRecPtr(NULL);
 	XLogRecPtr most = rp_shared->nodes_known ? flushed : InvalidXLogRecPtr;
-	RpReach reach = {flushed, flushed, {most, most}};
+	RpReach reach = {flushed, flushed, {most, most}, {most, most}};
+	bool any_leads = false;
 
+	for (int i = 0; i < rp_shared->max_nodes; i++)
+		any_leads |= rp_node_at(i) != NULL && needs_majority(&rp_shared->nodes[i]);
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
 		RpNode *node = rp_node_at(i);
+		bool counts;
 
 		if (node == NULL)
 			continue;
+		counts = !any_leads || rp_demand_exists(node);
 		if (needs_majority(node))
 			lsn_lower(&reach.chosen, rp_chosen_lsn(node));
 		else
-			lsn_lower(&reach.acked[RP_ACK_STORED], rp_acked_lsn(node, RP_ACK_STORED, flushed));
-		lsn_lower(&reach.acked[RP_ACK_APPLIED], rp_acked_lsn(node, RP_ACK_APPLIED, flushed));
+			reach_lower(&reach, RP_ACK_STORED, node, counts);
+		reach_lower(&reach, RP_ACK_APPLIED, node, counts);
 	}
 	return reach;
 }
@@ -81,8 +98,8 @@ rp_reach_report(const RpReach *reach)
 {
 	RpStandbyPositions positions = {
 		.sent = reach->flushed,
-		.stored = Max(FIRST_LSN, Min(reach->chosen, reach->acked[RP_ACK_STORED])),
-		.applied = Max(FIRST_LSN, Min(reach->chosen, reach->acked[RP_ACK_APPLIED]))};
+		.stored = Max(FIRST_LSN, Min(reach->chosen, reach->released[RP_ACK_STORED])),
+		.applied = Max(FIRST_LSN, Min(reach->chosen, reach->released[RP_ACK_APPLIED]))};
 
 	rp_walsender_report(rp_sync_walsender(), &positions);
 }

@@ -16,6 +16,7 @@ typedef struct RpReach
 	XLogRecPtr chosen;  /* for the commits of leaders */
 	/* for the other commits, by RP_ACK_STORED and RP_ACK_APPLIED; Invalid = not known */
 	XLogRecPtr acked[RP_ACK_APPLIED + 1];
+	XLogRecPtr released[RP_ACK_APPLIED + 1]; /* the same, for only the nodes that count now */
 } RpReach;
 
 /* Return whether replp2p.synchronous_nodes decides about this kind of acknowledgement. */

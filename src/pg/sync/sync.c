@@ -310,16 +310,18 @@ levels_update(int64 now_us)
 	for (size_t k = 0; k < lengthof(levels); k++)
 	{
 		Level *level = &levels[k];
+		/* after a timeout no commit waits, so only the members can show that they have caught up */
+		XLogRecPtr acked = (level->timed_out ? reach.acked : reach.released)[level->kind];
 
 		/* commits return, so another one may be the next to block apply */
-		if (level->acked != reach.acked[level->kind])
+		if (level->acked != acked)
 			yield_check.delay_ms = YIELD_FIRST_MS;
-		level->acked = reach.acked[level->kind];
+		level->acked = acked;
 		level->waits = rp_any_commit_is_queued(level->kind == RP_ACK_APPLIED);
 		level_watch(level, now_us);
 		/* report all as acknowledged; level->acked keeps the true position */
 		if (level->timed_out)
-			reach.acked[level->kind] = flushed;
+			reach.released[level->kind] = flushed;
 		waits |= level->waits || level->timed_out;
 	}
 	rp_reach_report(&reach);

@@ -21,6 +21,9 @@ typedef enum RpAckKind
 	RP_ACK_KINDS
 } RpAckKind;
 
+/* If a server has more nodes, some share a counter. */
+#define RP_DEMAND_COUNTERS 64
+
 /*
  * The state of the sync worker, in shared memory. Only that worker writes it. `latch` and
  * `walsender` are also read without the lock.
@@ -37,6 +40,8 @@ typedef struct RpSync
 	XLogRecPtr waits_lsn; /* the WAL flush position at waits_us */
 	bool alone;           /* commits do not wait, because of replp2p.synchronous_timeout */
 	RpError last_error;   /* why the worker is not connected */
+	/* By node, the commits that may wait: sync/demand.c. Their sessions write these. */
+	pg_atomic_uint32 demands[RP_DEMAND_COUNTERS];
 } RpSync;
 
 /* Return whether there is a sync worker, so that commits can wait for other members. */
