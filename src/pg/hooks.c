@@ -55,6 +55,7 @@
 #include "leader/statement.h"
 #include "leader/writable.h"
 #include "locks/calls.h"
+#include "node/lifecycle/blockers.h"
 #include "node/lifecycle/drops.h"
 #include "node/subjects/fast_path.h"
 #include "node/workers/worker.h"
@@ -608,6 +609,7 @@ static void
 emit_log(ErrorData *error)
 {
 	rp_probe_log_filter(error);
+	rp_blockers_error_explain(error);
 	if (previous.emit_log != NULL)
 		previous.emit_log(error);
 	rp_worker_log_note(error);

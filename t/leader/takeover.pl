@@ -149,6 +149,26 @@ cases([],
 		$voter->stop;
 		$g->node('a')->start;
 		is($g->sql(leader_await($g, qw(a c)), 'TABLE t'), 1, 'the commit is not lost');
+	},
+
+	'A reader that is refused anyway does not keep a former leader from rewinding' => sub {
+		# slow() stands for the rewrite of a large table
+		my $g = Replp2p->group([qw(a b c)], conf => $LEADER_CONF, schema => <<~'SQL');
+			CREATE TABLE customer (id int PRIMARY KEY); CREATE TABLE orders (id int PRIMARY KEY, total int); INSERT INTO orders VALUES (1, 1);
+			CREATE FUNCTION slow(x int) RETURNS bigint IMMUTABLE LANGUAGE plpgsql AS 'BEGIN PERFORM pg_catalog.pg_sleep(2); RETURN x; END';
+			SQL
+		my $leader = void_commit($g, 'a', 'INSERT INTO customer VALUES (1)');
+		my %errors;
+
+		$g->sql($leader, $_) foreach 'ALTER TABLE orders ALTER total TYPE bigint USING slow(total)', 'ALTER TABLE customer ADD note text';
+		$g->node('a')->start;
+		ok( $g->wait_until(sub {
+				my ($code) = refusal($g, 'a', 'SELECT FROM customer JOIN orders USING (id)') =~ /ERROR: +(\w+)/ or return 1;
+				$errors{$code} = 1;
+				return 0;
+			}),
+			'the reader gets rows in the end');
+		is(join(' ', keys %errors), '57P03', 'and only one kind of error before');
 	});
 
 done_testing();

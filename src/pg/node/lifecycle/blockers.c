@@ -12,6 +12,10 @@
  * and stat_lag. The same holds for a session that blocks the join of this node, a repair, or the
  * build of an index for which apply waits.
  *
+ * A join or rewind keeps its locks for long, and a client locks its tables before any hook can
+ * refuse it. So a busy reader of two tables would cause a deadlock in each attempt. Its statement
+ * is canceled before the server can choose the worker as the victim.
+ *
  * The timeout also applies to a session that has changed the schema and left its transaction open:
  * no other node can change the schema meanwhile (schema/turn). Gossip looks at that session
  * while another node waits.
@@ -35,12 +39,14 @@
 #include "node/lifecycle/blockers.h"
 #include "node/progress/apply_status.h"
 #include "node/subjects/copying.h"
+#include "node/subjects/join_progress.h"
 #include "node/subjects/repair_state.h"
 #include "node/subjects/schema_state.h"
 #include "query/blocking.h"
 #include "server/callbacks.h"
 #include "server/compat_sessions.h"
 #include "support/monotonic.h"
+#include "support/scratch.h"
 #include "support/settings.h"
 
 /* Polling interval until the session is found, and afterwards. */
@@ -49,12 +55,16 @@
 /* Polling interval while a table is copied. It is shorter than apply's lock timeout. */
 #define COPY_MS 100
 /* Polling interval during a join or repair. It is shorter than their lock timeouts. */
-#define WORKER_MS 300
+#define WORKER_MS 100
+/* For so long after the launcher has canceled clients, a canceled statement counts as one of them.
+ */
+#define CANCEL_US USECS_PER_SEC
 /* Maximum length of a chain of lock waiters that is followed. */
 #define MAX_QUEUE 64
 
 static int64 table_copies_watch(RpNode *node);
 static int64 apply_watch(RpNode *node);
+static int64 join_watch(RpNode *node);
 static int64 worker_watch(pid_t worker, const char *work);
 static int64 repair_watch(RpNode *node);
 static int slot_in_progress(RpNode *node, pid_t *apply, int64 *blocked_us);
@@ -72,9 +82,7 @@ rp_blockers_watch(RpNode *node)
 {
 	int64 next_us = table_copies_watch(node);
 	int64 apply_us = apply_watch(node);
-	int64 join_us = rp_status_copies(rp_node_status(node))
-						? worker_watch(node->workers[RP_WORKER_JOIN].pid, "join")
-						: PG_INT64_MAX;
+	int64 join_us = rp_status_copies(rp_node_status(node)) ? join_watch(node) : PG_INT64_MAX;
 	int64 repair_us = repair_watch(node);
 
 	return Min(Min(next_us, apply_us), Min(join_us, repair_us));
@@ -136,6 +144,45 @@ worker_watch(pid_t worker, const char *work)
 {
 	(void) worker_unblock(worker, work);
 	return rp_monotonic_us() + WORKER_MS * INT64CONST(1000);
+}
+
+/* Cancel the clients that block the join worker, and wait for it. */
+static int64
+join_watch(RpNode *node)
+{
+	pid_t worker = node->workers[RP_WORKER_JOIN].pid;
+	RpScratch scratch = rp_scratch_begin();
+	pid_t pids[RP_BLOCKING_MAX];
+
+	for (int n = worker != 0 ? rp_blocking_pids(worker, pids) : 0; n > 0; n--)
+	{
+		pid_t pid = pids[n - 1];
+		const PgBackendStatus *session = pid != 0 ? session_find(pid) : NULL;
+
+		if (session == NULL || session->st_backendType != B_BACKEND ||
+			!list_member_int(rp_blocking_chain(list_make1_int(pid), 0), worker))
+			continue;
+		pg_atomic_write_u64(&node->join->canceled_us, (uint64) rp_monotonic_us());
+		(void) kill(pid, SIGINT);
+	}
+	rp_scratch_end(scratch);
+	return worker_watch(worker, "join");
+}
+
+/* If a later server ignores these changes, the client gets the error of a cancellation. */
+void
+rp_blockers_error_explain(ErrorData *error)
+{
+	RpNode *node = error->sqlerrcode == ERRCODE_QUERY_CANCELED && MyBackendType == B_BACKEND
+					   ? rp_node_current()
+					   : NULL;
+
+	if (node == NULL ||
+		rp_monotonic_us() - (int64) pg_atomic_read_u64(&node->join->canceled_us) > CANCEL_US)
+		return;
+	error->sqlerrcode = ERRCODE_CANNOT_CONNECT_NOW;
+	error->message = pstrdup("cannot use the tables of this node while it replaces them");
+	error->hint = pstrdup("Use another node, or wait with replp2p.wait_for_ready().");
 }
 
 /* All of these workers count, because the awaited command may wait for one to become free. */

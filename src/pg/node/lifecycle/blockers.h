@@ -22,6 +22,9 @@ int64 rp_blockers_watch_rejoin(void);
 /* Make this process that worker, until it exits. */
 void rp_blockers_rejoin_begin(void);
 
+/* In a client that was canceled for a join or rewind, turn the error into a refusal. */
+void rp_blockers_error_explain(ErrorData *error);
+
 /* Return the process for whose lock the join worker waits, -1 for a prepared transaction, or 0. */
 pid_t rp_blocker_of_join(RpNode *node);
 

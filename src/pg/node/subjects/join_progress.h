@@ -49,9 +49,10 @@ typedef struct RpJoinProgress
 	 * that persist until an operator acts are counted (rp_join_error_lasts).
 	 */
 	uint32 nblocked;
-	int nfailures;       /* attempts that have failed in a row */
-	P2pVector passes_to; /* while the node rewinds, apply stops here */
-	bool retry_wanted;   /* wait_for_ready was called: start the next attempt now */
+	int nfailures;                /* attempts that have failed in a row */
+	P2pVector passes_to;          /* while the node rewinds, apply stops here */
+	bool retry_wanted;            /* wait_for_ready was called: start the next attempt now */
+	pg_atomic_uint64 canceled_us; /* when the launcher last canceled a client: blockers.c */
 } RpJoinProgress;
 
 /* After so many failures in a row, a rewind probably needs a person. */
