@@ -42,6 +42,10 @@ cases([qw(a b)], { schema => 'CREATE ROLE ann LOGIN; CREATE ROLE staff ROLE ann'
 		  'REVOKE staff FROM ann', 'GRANT pg_read_all_data TO ann', 'ALTER GROUP staff DROP USER ann', 'CREATE ROLE club ROLE ann',
 		  'DO $$BEGIN ALTER ROLE ann NOLOGIN; END$$', 'REVOKE CONNECT ON DATABASE postgres FROM ann',
 		  'ALTER DATABASE postgres OWNER TO ann', 'ALTER DATABASE postgres SET work_mem = 999';
+		$g->ddl('GRANT CONNECT ON DATABASE postgres TO ann; ALTER DATABASE postgres OWNER TO staff');
+		like(said($g, 'a', 'template1', $_), $REFUSED, "refused: $_") foreach 'DROP OWNED BY ann', 'REASSIGN OWNED BY staff TO ann';
+		$g->ddl('DROP OWNED BY ann; REASSIGN OWNED BY staff TO postgres');
+		is(said($g, 'a', 'template1', 'DROP OWNED BY ann; REASSIGN OWNED BY staff TO ann'), '', 'but not after they have run on the node');
 		$g->node('a')->restart;
 		like(said($g, 'a', 'template1', 'ALTER ROLE ann NOLOGIN'), $REFUSED, 'also directly after a start');
 		is(can_login($g), 'tt', 'nothing is changed');

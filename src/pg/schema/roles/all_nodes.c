@@ -29,6 +29,7 @@
 #include "membership/adopted_roles.h"
 #include "node/local_node.h"
 #include "node/status/faults.h"
+#include "query/catalog.h"
 #include "schema/command.h"
 #include "schema/roles/all_nodes.h"
 #include "schema/roles/named_roles.h"
@@ -48,15 +49,25 @@ static bool is_sent_to(RpNode *sender, Oid database);
 static bool is_reached(Oid database, RpNode *sender);
 pg_noreturn static void refuse(const char *what, const char *detail, const char *hint);
 
+/* These two also act on the databases of the server, in whichever one they run. */
+static bool
+is_about_owned(const Node *statement)
+{
+	return IsA(statement, DropOwnedStmt) || IsA(statement, ReassignOwnedStmt);
+}
+
 void
 rp_all_nodes_require(Node *statement, RpNode *sender)
 {
 	bool sets_password;
 	ListCell *cell;
 
+	if (is_about_owned(statement)
+			? !rp_replicate_roles
+			: !rp_command_is_about_roles(statement) || rp_roles_are_switched_off(statement))
+		return;
 	/* Patroni sets up the roles of a server that it has restored, and gives up after an error */
-	if (!rp_command_is_about_roles(statement) || rp_roles_are_switched_off(statement) ||
-		(rp_client_is_patroni() && superuser()))
+	if (rp_client_is_patroni() && superuser())
 		return;
 	sets_password = rp_password_is_set_for_first_superuser(statement);
 	foreach(cell, node_databases())
@@ -139,15 +150,36 @@ node_databases(void)
 	return databases;
 }
 
+/* Return whether REASSIGN OWNED changes the owner of a database, or DROP OWNED its privileges. */
+static bool
+owned_include(Node *statement, Oid database)
+{
+	RpArg args[] = {rp_arg_oid(database), rp_arg_oid(InvalidOid),
+					rp_arg_text(IsA(statement, DropOwnedStmt) ? "a" : "o")};
+	ListCell *cell;
+
+	foreach(cell, rp_command_changed_roles(statement))
+	{
+		args[1] = rp_arg_oid(lfirst_oid(cell));
+		if (rp_catalog_execute("SELECT FROM pg_shdepend WHERE classid = 'pg_database'::regclass"
+							   " AND objid = $1 AND refobjid = $2 AND deptype::text = $3",
+							   SPI_OK_SELECT, args, lengthof(args)) > 0)
+			return true;
+	}
+	return false;
+}
+
 /* Return the words for what a statement changes of the group of a database, or NULL. */
 static char *
 change_find(Node *statement, Oid database)
 {
 	ListCell *cell;
 
-	if (!rp_roles_concern_server(statement) && !rp_roles_concern_database(statement, database))
+	if (is_about_owned(statement) ? !owned_include(statement, database)
+								  : !rp_roles_concern_server(statement) &&
+										!rp_roles_concern_database(statement, database))
 		return NULL;
-	if (rp_command_is_about_database(statement))
+	if (rp_command_is_about_database(statement) || is_about_owned(statement))
 		return psprintf("database \"%s\"", get_database_name(database));
 	if (rp_password_is_set_for_first_superuser(statement) &&
 		(database == MyDatabaseId || rp_replicate_superuser_password))

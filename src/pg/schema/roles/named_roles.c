@@ -53,7 +53,9 @@ rp_command_roles(Node *statement)
 List *
 rp_command_changed_roles(Node *statement)
 {
+	List **losing = rp_command_losing_roles(statement);
 	List *roles = IsA(statement, GrantRoleStmt) ? ((GrantRoleStmt *) statement)->grantee_roles
+				  : losing != NULL              ? *losing
 												: rp_command_roles(statement);
 	List *changed = NIL;
 	ListCell *cell;

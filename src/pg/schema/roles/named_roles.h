@@ -16,8 +16,8 @@
 List *rp_command_roles(Node *statement);
 
 /*
- * Return the OIDs of those of them that the command changes. GRANT staff TO ann changes the rights
- * of ann, and not those of staff.
+ * Return the OIDs of the roles that a command changes, or from which it takes something.
+ * GRANT staff TO ann changes the rights of ann, and not those of staff.
  */
 List *rp_command_changed_roles(Node *statement);
 
