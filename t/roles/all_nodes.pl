@@ -50,6 +50,7 @@ cases([qw(a b)], { schema => 'CREATE ROLE ann LOGIN; CREATE ROLE staff ROLE ann'
 		like(said($g, 'a', 'template1', 'ALTER ROLE ann NOLOGIN'), $REFUSED, 'also directly after a start');
 		is(can_login($g), 'tt', 'nothing is changed');
 		$g->ready('a');
+		$g->ddl_alone('a', 'DROP ROLE own');
 	},
 
 	'The password of the first superuser is set on all nodes, or the command is refused' => sub {
