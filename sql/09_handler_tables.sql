@@ -49,7 +49,7 @@ SELECT * FROM shop.handlers;
 -- in a group of one all is settled soon, and superseded changes go; so do those of tables that are gone
 SELECT replp2p.set_conflict_handler('shop.item', 'vector_clock');
 DROP TABLE shop.by_index;
-CALL look_until('SELECT count(*) = count(*) FILTER (WHERE settled) AND count(*) = 5 FROM replp2p.table_handlers');
+CALL look_until('SELECT count(*) = count(*) FILTER (WHERE settled) AND count(*) = 6 FROM replp2p.table_handlers');
 SELECT relation::regclass, column_name, setting, seq IS NOT NULL AS known, settled FROM replp2p.table_handlers
 ORDER BY relation::regclass::text, column_name;
 

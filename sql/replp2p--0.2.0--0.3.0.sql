@@ -51,6 +51,99 @@ COMMENT ON FUNCTION replp2p.get_sequence_limit(oid, bigint) IS
 REVOKE ALL ON FUNCTION replp2p.get_sequence_limit(oid, bigint) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION replp2p.get_sequence_limit(oid, bigint) TO PUBLIC;
 
+CREATE OR REPLACE VIEW replp2p.tables AS
+	-- the greatest change of each handler and merge; a change that is not captured yet is the greatest
+	WITH handlers AS MATERIALIZED (
+		SELECT DISTINCT ON (relation, column_name) relation, column_name, setting, function_name
+		FROM replp2p.get_table_handlers()
+		ORDER BY relation, column_name, stamp DESC NULLS FIRST, author_id DESC, author_epoch DESC,
+				 seq DESC, serial DESC
+	)
+	SELECT c.oid::regclass AS relation,
+		   c.relpersistence = 'p' AND NOT x.excluded AS replicated,
+		   coalesce(k.identity, 'none') AS identity,
+		   CASE WHEN x.excluded THEN NULL
+				WHEN c.relpersistence <> 'p'
+				THEN 'not replicated: the changes of an unlogged table are not in the WAL'
+				WHEN m.counters AND c.relreplident <> 'f'
+				THEN 'counters count only what is set: set REPLICA IDENTITY FULL'
+				WHEN m.merges IS NOT NULL AND EXISTS (
+					WITH RECURSIVE types AS (
+						SELECT a.atttypid AS oid FROM pg_catalog.pg_attribute a
+						WHERE a.attrelid = c.oid AND m.merges ? a.attname
+						UNION SELECT t.typbasetype FROM types JOIN pg_catalog.pg_type t USING (oid)
+					)
+					SELECT FROM types JOIN pg_catalog.pg_type t USING (oid)
+					WHERE t.typtype <> 'd' AND t.oid <> ALL ('{int2,int4,int8,numeric}'::regtype[]))
+				THEN 'a column has a merge, but another type by now, so nodes may differ: set the merge to none, and call verify()'
+				WHEN h.setting = 'custom' AND NOT EXISTS (
+					SELECT FROM pg_catalog.pg_proc p
+					WHERE p.proargtypes[0] IN (SELECT k.reltype FROM pg_catalog.pg_class k WHERE k.oid = ANY (
+							c.oid || ARRAY(SELECT relid::oid FROM pg_catalog.pg_partition_ancestors(c.oid))))
+					  AND format('%s.%I', p.pronamespace::regnamespace, p.proname) = h.function_name)
+				THEN format('a conflict would stop replication: create function %s, or set another handler', h.function_name)
+		   END AS warning,
+		   coalesce(h.setting, 'last_writer_wins') AS handler,
+		   h.function_name AS handler_function,
+		   m.merges
+	FROM pg_catalog.pg_class c
+		 CROSS JOIN LATERAL (
+			SELECT EXISTS (SELECT FROM replp2p.excluded_tables e WHERE e.relation = c.oid) AS excluded
+		 ) x
+		 LEFT JOIN LATERAL (
+			-- FULL: the primary key identifies, the rest of the old row comes with it;
+			-- generated columns are not sent, so a key with one is none
+			SELECT CASE WHEN i.indisprimary THEN 'primary key' ELSE n.relname::text END AS identity
+			FROM pg_catalog.pg_index i
+				 JOIN pg_catalog.pg_class n ON n.oid = i.indexrelid
+			WHERE i.indrelid = c.oid
+			  AND i.indisvalid AND i.indisunique AND i.indimmediate AND i.indpred IS NULL
+			  AND NOT i.indisexclusion
+			  AND CASE c.relreplident WHEN 'i' THEN i.indisreplident
+									  WHEN 'n' THEN false
+									  ELSE i.indisprimary
+				  END
+			  AND NOT EXISTS (
+				SELECT FROM pg_catalog.pg_attribute a
+				WHERE a.attrelid = c.oid AND a.attgenerated <> ''
+				  AND a.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1])
+			  )
+		 ) k ON true
+		 LEFT JOIN handlers h ON h.relation = c.oid AND h.column_name IS NULL
+		 CROSS JOIN LATERAL (
+			SELECT jsonb_object_agg(g.column_name, g.setting) AS merges,
+				   coalesce(bool_or(g.setting = 'counter'), false) AS counters
+			FROM handlers g
+			WHERE g.relation = c.oid AND g.column_name IS NOT NULL AND g.setting <> 'none'
+		 ) m
+	WHERE c.relkind IN ('r', 'p')
+	  AND c.relpersistence <> 't'
+	  AND c.oid >= 16384
+	  AND c.relnamespace IN (SELECT n.oid FROM pg_catalog.pg_namespace n
+							 WHERE n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'replp2p', 'pglogical'))
+	  AND (pg_has_role(current_user, 'pg_monitor', 'USAGE')
+		   OR has_table_privilege(c.oid, 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE, REFERENCES, TRIGGER'));
+
+CREATE OR REPLACE FUNCTION replp2p._restoring_call(s replp2p.restored_settings)
+RETURNS text
+LANGUAGE sql STABLE AS $$
+	SELECT CASE s.kind
+		WHEN 'merge' THEN
+			format('SELECT replp2p.set_column_merge(%L, %L, %L)', s.relation, s.column_name, s.setting)
+		WHEN 'handler' THEN
+			format('SELECT replp2p.set_conflict_handler(%L, %L, %L)', s.relation, s.setting,
+				   -- the function takes the rows of the table, or of one of which it is a partition
+				   (SELECT f FROM unnest(s.relation::regclass || ARRAY(SELECT pg_partition_ancestors(s.relation)))
+								  WITH ORDINALITY t (name, level),
+						  textcat(nullif(s.function_name, ''), format('(%1$s, %1$s, replp2p.conflict)', t.name)) f
+					ORDER BY to_regprocedure(f) IS NULL, level LIMIT 1))
+		ELSE
+			format('SELECT replp2p.set_placement(%L, %L, %L)', s.relation,
+				   nullif(substring(s.setting, '[0-9]+'), '0'),
+				   (SELECT array_agg(m[1]) FROM regexp_matches(s.setting, ', @([^,]+)', 'g') m))
+		END
+$$;
+
 CREATE FUNCTION replp2p.advisory_call(key bigint, replaced oid, is_for_row boolean)
 RETURNS void
 LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_advisory_call';

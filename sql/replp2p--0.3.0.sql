@@ -1436,7 +1436,8 @@ CREATE VIEW replp2p.tables AS
 				THEN 'a column has a merge, but another type by now, so nodes may differ: set the merge to none, and call verify()'
 				WHEN h.setting = 'custom' AND NOT EXISTS (
 					SELECT FROM pg_catalog.pg_proc p
-					WHERE p.proargtypes[0] = c.reltype
+					WHERE p.proargtypes[0] IN (SELECT k.reltype FROM pg_catalog.pg_class k WHERE k.oid = ANY (
+							c.oid || ARRAY(SELECT relid::oid FROM pg_catalog.pg_partition_ancestors(c.oid))))
 					  AND format('%s.%I', p.pronamespace::regnamespace, p.proname) = h.function_name)
 				THEN format('a conflict would stop replication: create function %s, or set another handler', h.function_name)
 		   END AS warning,
@@ -2978,7 +2979,11 @@ LANGUAGE sql STABLE AS $$
 			format('SELECT replp2p.set_column_merge(%L, %L, %L)', s.relation, s.column_name, s.setting)
 		WHEN 'handler' THEN
 			format('SELECT replp2p.set_conflict_handler(%L, %L, %L)', s.relation, s.setting,
-				   nullif(s.function_name, '') || format('(%1$s, %1$s, replp2p.conflict)', s.relation::regclass))
+				   -- the function takes the rows of the table, or of one of which it is a partition
+				   (SELECT f FROM unnest(s.relation::regclass || ARRAY(SELECT pg_partition_ancestors(s.relation)))
+								  WITH ORDINALITY t (name, level),
+						  textcat(nullif(s.function_name, ''), format('(%1$s, %1$s, replp2p.conflict)', t.name)) f
+					ORDER BY to_regprocedure(f) IS NULL, level LIMIT 1))
 		ELSE
 			format('SELECT replp2p.set_placement(%L, %L, %L)', s.relation,
 				   nullif(substring(s.setting, '[0-9]+'), '0'),

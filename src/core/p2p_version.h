@@ -59,6 +59,8 @@
 #define P2P_PROTOCOL_LOCKS 3
 /* From this version on, no member makes a spoke a voter for the turn (p2p_turn.c). */
 #define P2P_PROTOCOL_HUBS_VOTE 3
+/* From this version on, a partitioned table may have a conflict handler and merges. */
+#define P2P_PROTOCOL_PARTITION_RULES 3
 /* From this version on, the first ids of a sequence belong to its creator (p2p_sequence.c). */
 #define P2P_PROTOCOL_FIRST_IDS 3
 

@@ -38,15 +38,18 @@ $g->sync;
 is($g->sql('b', "SELECT tableoid <> 'ledger_default'::regclass FROM ledger WHERE at > now() + '99 days'"), 't', 'rows move out of the default partition');
 
 $g->ddl(<<"SQL");
-CREATE TABLE trail (id int NOT NULL, at timestamptz NOT NULL) PARTITION BY RANGE (at);
+CREATE TABLE trail (id int NOT NULL, at timestamptz NOT NULL, n int NOT NULL DEFAULT 0) PARTITION BY RANGE (at);
 CREATE TABLE trail_template (LIKE trail, PRIMARY KEY (id));
 SELECT partman.create_parent('public.trail', 'at', $daily, p_premake => 1, p_template_table => 'public.trail_template');
+SELECT replp2p.set_column_merge('trail', 'n', 'counter');
 INSERT INTO trail VALUES (1, now());
 UPDATE partman.part_config SET premake = 4 WHERE parent_table = 'public.trail';
 SQL
 $g->ddl_at_once(a => "SELECT partman.run_maintenance('public.trail')", b => "INSERT INTO trail VALUES (2, now() + '3 days')");
 is($g->sql($_, "SELECT tableoid <> 'trail_default'::regclass FROM trail WHERE id = 2"),
 	't', "a row that is on its way reaches its new partition, which has the key of a template, on $_") foreach $g->names;
+is($g->sql('b', q{SELECT bool_and(merges IS NOT NULL) FROM pg_partition_tree('trail') JOIN replp2p.tables ON relation = relid}),
+	't', 'new partitions have the counter of their table');
 
 $g->add_cluster('c');
 $g->join('c', 'a');

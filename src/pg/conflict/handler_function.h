@@ -17,5 +17,7 @@ const char *rp_handler_function_unfit(Oid function, Oid relid);
  * there is no such function, or if rp_handler_function_unfit() rejects it.
  */
 Oid rp_handler_function_find(const char *name, Oid relid);
+/* Likewise, but also return a function that rp_handler_function_unfit() rejects. */
+Oid rp_handler_function_named(const char *name, Oid relid);
 
 #endif /* RP_CONFLICT_HANDLER_FUNCTION_H */

@@ -263,6 +263,8 @@ entry_add(HTAB *copy, const RpHandlerEntry *entry)
 		some_not_here = true;
 		return;
 	}
+	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
+		return; /* its partitions have entries of their own */
 	handlers = hash_search(copy, &relid, HASH_ENTER, &found);
 	if (!found)
 	{

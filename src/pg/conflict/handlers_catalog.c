@@ -46,7 +46,7 @@
  * for the exclusive lock, because a client may hold a conflicting lock for a long time. The same
  * lock protects RpNode.lacks_by_column.
  *
- * Called by sql/set_handler.c for changes that are made here, by apply for those of other nodes and
+ * Called by rules.c for changes that are made here, by apply for those of other nodes and
  * for settling, and by join/tables/own_tables.c for those of the donor.
  */
 #include "postgres.h"
@@ -370,7 +370,8 @@ rp_handler_row_resolve(const RpHandlerRow *row, Oid *relid, AttrNumber *attno)
 
 	*relid = OidIsValid(schema) ? get_relname_relid(row->table, schema) : InvalidOid;
 	*attno = 0;
-	if (OidIsValid(*relid) && (get_rel_relkind(*relid) != RELKIND_RELATION ||
+	if (OidIsValid(*relid) && ((get_rel_relkind(*relid) != RELKIND_RELATION &&
+								get_rel_relkind(*relid) != RELKIND_PARTITIONED_TABLE) ||
 							   rp_table_refusal(*relid, rp_system_relation_reason) != NULL ||
 							   !rp_owner_fits(*relid, row->owner)))
 		*relid = InvalidOid;
@@ -602,9 +603,8 @@ rp_handler_column_is_dropped(const RpHandlerEntry *entry)
 	return entry->attno > 0 && !OidIsValid(get_atttype(entry->relid, entry->attno));
 }
 
-/* Return whether a table or column that an entry names does not exist here. */
-static bool
-entry_lacks_table(const RpHandlerEntry *entry)
+bool
+rp_handler_entry_lacks_table(const RpHandlerEntry *entry)
 {
 	return !OidIsValid(entry->relid) || (entry->row.column[0] != '\0' && entry->attno == 0);
 }
@@ -630,7 +630,7 @@ rp_handlers_settle(RpNode *node)
 	for (uint64 i = 0; i < n; i++)
 	{
 		row_resolve_late(node, &entries[i]);
-		some_lack_table |= entry_lacks_table(&entries[i]);
+		some_lack_table |= rp_handler_entry_lacks_table(&entries[i]);
 	}
 
 	if (rp_own_lock_try(RP_LOCK_HANDLERS, RP_EXCLUSIVE))
@@ -670,10 +670,10 @@ row_resolve_late(RpNode *node, RpHandlerEntry *entry)
 	Relation rel;
 	bool by_key;
 
-	if (entry->made.version.dot.seq == 0 || !entry_lacks_table(entry))
+	if (entry->made.version.dot.seq == 0 || !rp_handler_entry_lacks_table(entry))
 		return;
 	rp_handler_row_resolve(&entry->row, &entry->relid, &entry->attno);
-	if (entry_lacks_table(entry))
+	if (rp_handler_entry_lacks_table(entry))
 		return;
 	/* apply must not wait for a client that has locked the table, or just dropped it */
 	if (needs_full && (!ConditionalLockRelationOid(entry->relid, AccessExclusiveLock) ||

@@ -137,6 +137,8 @@ bool rp_handler_entry_add(RpNode *node, const RpHandlerRow *row, Oid relid, Attr
 void rp_handler_entry_rename(RpNode *node, const RpHandlerEntry *entry, const char *function);
 /* Delete entry from replp2p.table_handlers. The caller must have called rp_catalog_open(). */
 void rp_handler_entry_delete(RpNode *node, const RpHandlerEntry *entry);
+/* Return whether a table or column that entry names does not exist here. */
+bool rp_handler_entry_lacks_table(const RpHandlerEntry *entry);
 /* Return whether entry is the merge of a column that has been dropped (see handlers_follow.c). */
 bool rp_handler_column_is_dropped(const RpHandlerEntry *entry);
 /*
@@ -151,7 +153,7 @@ bool rp_handler_entry_is_new(const RpHandlerRow *row);
 bool rp_change_version_resolve(RpNode *node, RpChangeVersion *made);
 /*
  * Set *relid and *attno to the local table and column that row names. *relid is InvalidOid unless
- * there is an ordinary table with that name and owner. *attno is 0 if row names no column, or the
+ * there is a table with that name and owner. *attno is 0 if row names no column, or the
  * column is not found. Takes no lock.
  */
 void rp_handler_row_resolve(const RpHandlerRow *row, Oid *relid, AttrNumber *attno);

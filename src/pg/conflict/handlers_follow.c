@@ -21,9 +21,11 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/partition.h"
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
+#include "conflict/handler_function.h"
 #include "conflict/handlers_catalog.h"
 #include "conflict/handlers_follow.h"
 #include "node/progress/progress.h"
@@ -82,7 +84,11 @@ rp_handler_function_follow(RpNode *node, Oid relid, const char *former_name, con
 	{
 		RpHandlerEntry *entry = &entries[i];
 
-		if (entry->relid != relid || strcmp(entry->row.function, former_name) != 0)
+		/* a partition can have a function of its own with the same name */
+		if (strcmp(entry->row.function, former_name) != 0 ||
+			(entry->relid != relid &&
+			 (!list_member_oid(get_partition_ancestors(entry->relid), relid) ||
+			  OidIsValid(rp_handler_function_named(former_name, entry->relid)))))
 			continue;
 		/* the update takes away the xmin by which the version is found */
 		if (version_is_pending(entry))

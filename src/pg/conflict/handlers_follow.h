@@ -18,8 +18,8 @@ bool rp_merges_retire(RpNode *node);
 
 /*
  * Follow the renaming of a conflict handler function. In the entries of replp2p.table_handlers for
- * table relid, replace the function's former_name by name. May wait for the capture worker. The
- * caller must have called rp_catalog_open().
+ * table relid and its partitions, replace the function's former_name by name. May wait for the
+ * capture worker. The caller must have called rp_catalog_open().
  */
 void rp_handler_function_follow(RpNode *node, Oid relid, const char *former_name, const char *name);
 

@@ -27,6 +27,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/tupconvert.h"
 #include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
@@ -81,6 +82,9 @@ typedef struct Fold
 {
 	RpTrackedKey *t;
 	FmgrInfo function;
+	TupleDesc row_type;              /* T, which can be that of a partitioned table */
+	TupleConversionMap *to_row_type; /* NULL if the table has the same columns */
+	TupleConversionMap *from_row_type;
 	TupleDesc conflict_type;
 	char *name; /* name of f, for messages */
 	RpImage *result;
@@ -90,7 +94,7 @@ typedef struct Fold
 static void fold_run(void *arg);
 static RpImage *fold_call(Fold *fold, const P2pKeyVersion *older_version, const RpImage *older,
 						  const P2pKeyVersion *newer_version, const RpImage *newer);
-static Datum row_composite(RpOpenRelation *open, const RpImage *image);
+static Datum row_composite(const Fold *fold, const RpImage *image);
 static TupleTableSlot *image_slot(TupleDesc desc, const RpImage *image);
 static Datum conflict_composite(Fold *fold, const P2pKeyVersion *older, const P2pKeyVersion *newer);
 static RpImage *result_image(Fold *fold, Datum result);
@@ -121,12 +125,13 @@ rp_merge_function_fold(RpTrackedKey *t, const RpHandlerChange *handler, RpImage 
 }
 
 /*
- * Look up f and the type of its third argument. ERROR if f is missing, or the owner may not execute
+ * Look up f and the types of its arguments. ERROR if f is missing, or the owner may not execute
  * it.
  */
 static void
 function_prepare(Fold *fold, const RpHandlerChange *handler)
 {
+	TupleDesc desc = RelationGetDescr(fold->t->open->rel);
 	Oid type;
 
 	fold->name = pstrdup(handler->function_name);
@@ -144,6 +149,14 @@ function_prepare(Fold *fold, const RpHandlerChange *handler)
 				errhint("Grant EXECUTE on the function to the owner of the table. "
 						"The change is then applied automatically."));
 	fmgr_info(handler->function, &fold->function);
+	type = get_func_rettype(handler->function);
+	fold->row_type = desc;
+	if (type != desc->tdtypeid)
+	{
+		fold->row_type = lookup_rowtype_tupdesc_copy(type, -1);
+		fold->to_row_type = convert_tuples_by_name(desc, fold->row_type);
+		fold->from_row_type = convert_tuples_by_name(fold->row_type, desc);
+	}
 	type = get_rel_type_id(rp_catalog_table("conflict"));
 	fold->conflict_type = lookup_rowtype_tupdesc_copy(type, -1);
 }
@@ -226,7 +239,6 @@ fold_call(Fold *fold, const P2pKeyVersion *older_version, const RpImage *older,
 		  const P2pKeyVersion *newer_version, const RpImage *newer)
 {
 	LOCAL_FCINFO(info, 3);
-	RpOpenRelation *open = fold->t->open;
 	Datum result;
 	int outer_limit;
 
@@ -234,9 +246,9 @@ fold_call(Fold *fold, const P2pKeyVersion *older_version, const RpImage *older,
 		return NULL;
 	InitFunctionCallInfoData(*info, &fold->function, 3, InvalidOid, NULL, NULL);
 	info->args[0].isnull = older == NULL;
-	info->args[0].value = older ? row_composite(open, older) : (Datum) 0;
+	info->args[0].value = older ? row_composite(fold, older) : (Datum) 0;
 	info->args[1].isnull = newer == NULL;
-	info->args[1].value = newer ? row_composite(open, newer) : (Datum) 0;
+	info->args[1].value = newer ? row_composite(fold, newer) : (Datum) 0;
 	info->args[2].isnull = false;
 	info->args[2].value = conflict_composite(fold, older_version, newer_version);
 
@@ -247,17 +259,19 @@ fold_call(Fold *fold, const P2pKeyVersion *older_version, const RpImage *older,
 }
 
 /*
- * Return an image as a value of the table's row type. Generated columns are computed from the
+ * Return an image as a value of the type that f takes. Generated columns are computed from the
  * image, because versions do not have them, and those of the row in the table belong to another
  * version.
  */
 static Datum
-row_composite(RpOpenRelation *open, const RpImage *image)
+row_composite(const Fold *fold, const RpImage *image)
 {
+	RpOpenRelation *open = fold->t->open;
 	TupleDesc desc = RelationGetDescr(open->rel);
 	ExprContext *context = GetPerTupleExprContext(open->estate);
 	TupleTableSlot *before = context->ecxt_scantuple;
 	RpImage *full = rp_image_copy(image, desc->natts);
+	HeapTuple tuple;
 
 	context->ecxt_scantuple = NULL;
 	for (int a = 0; a < desc->natts; a++)
@@ -272,7 +286,10 @@ row_composite(RpOpenRelation *open, const RpImage *image)
 		full->values[a] = ExecEvalExpr(ExecInitExpr(expr, NULL), context, &full->isnull[a]);
 	}
 	context->ecxt_scantuple = before;
-	return heap_copy_tuple_as_datum(heap_form_tuple(desc, full->values, full->isnull), desc);
+	tuple = heap_form_tuple(desc, full->values, full->isnull);
+	if (fold->to_row_type != NULL)
+		tuple = execute_attr_map_tuple(tuple, fold->to_row_type);
+	return heap_copy_tuple_as_datum(tuple, fold->row_type);
 }
 
 /* Return a new virtual slot with the values of an image. */
@@ -331,7 +348,7 @@ result_image(Fold *fold, Datum result)
 	HeapTupleData tuple;
 	RpImage *image = palloc_object(RpImage);
 
-	if (HeapTupleHeaderGetTypeId(header) != open->rel->rd_rel->reltype)
+	if (HeapTupleHeaderGetTypeId(header) != fold->row_type->tdtypeid)
 		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
 				errmsg("conflict handler function %s did not return a row of table \"%s\"",
 					   fold->name, RelationGetRelationName(open->rel)));
@@ -341,7 +358,9 @@ result_image(Fold *fold, Datum result)
 	tuple.t_data = header;
 	image->values = palloc_array(Datum, Max(desc->natts, 1));
 	image->isnull = palloc_array(bool, Max(desc->natts, 1));
-	heap_deform_tuple(&tuple, desc, image->values, image->isnull);
+	heap_deform_tuple(fold->from_row_type ? execute_attr_map_tuple(&tuple, fold->from_row_type)
+										  : &tuple,
+					  desc, image->values, image->isnull);
 	for (int a = 0; a < desc->natts; a++)
 		image->isnull[a] |= TupleDescAttr(desc, a)->attgenerated != '\0';
 	return image;

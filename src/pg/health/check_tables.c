@@ -18,6 +18,7 @@
 #include "node/subjects/conflict_counts.h"
 #include "node/subjects/stats.h"
 #include "query/catalog.h"
+#include "schema/send/merge_limits.h"
 #include "schema/turn/turn_owner.h"
 #include "support/error_text.h"
 #include "support/settings.h"
@@ -98,6 +99,12 @@ rp_check_tables(RpHealthRun *run)
 	name_excluded(run);
 	find_some(run, P2P_FOUND_TABLES,
 			  NAMES("SELECT relation::text AS name FROM replp2p.tables WHERE warning IS NOT NULL"));
+	if (rp_catalog_has_row("table_handlers"))
+		find_some(
+			run, P2P_FOUND_MERGE_LIMITED,
+			psprintf(NAMES("SELECT DISTINCT relation::regclass || '.' || quote_ident(column_name)"
+						   " AS name FROM (%s) l"),
+					 rp_merge_limits_sql));
 	find_some(run, P2P_FOUND_ASIDE,
 			  NAMES("SELECT relation::text AS name FROM replp2p.aside_tables"
 					" WHERE NOT placed AND EXISTS (SELECT FROM pg_catalog.pg_class c"

@@ -423,6 +423,11 @@ static const RpKind kinds[] = {
 		{"tables", WARN, "the jobs of pg_cron are replicated, so each job can run on all nodes",
 		 "Call replp2p.exclude_table() for cron.job and cron.job_run_details on each node. "
 		 "Then unschedule each job on all nodes but one."},
+	[P2P_FOUND_MERGE_LIMITED] =
+		{"tables", WARN, "columns whose merge could violate a CHECK constraint: {1}{more}",
+		 "Drop the constraint of the table or domain. Or set the merge to none with "
+		 "replp2p.set_column_merge(), and correct the rows that violate it.",
+		 true},
 	[P2P_FOUND_DUMP_SETTINGS] =
 		{"tables", WARN,
 		 "tables that do not have the handler, merge or placement from their dump yet: {1}{more}",

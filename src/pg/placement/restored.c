@@ -109,16 +109,16 @@ rp_restored_upkeep(RpNode *node)
 	list_free_deep(calls);
 }
 
-void
+bool
 rp_restored_forget(Oid relation, const char *kind, const char *column)
 {
 	RpArg args[] = {rp_arg_oid(relation), rp_arg_text(kind), rp_arg_name(column)};
 
-	if (rp_catalog_has_row("restored_settings"))
-		(void) rp_catalog_execute("DELETE FROM replp2p.restored_settings"
-								  " WHERE coalesce(relation, to_regclass(table_name)) = $1 AND "
-								  "kind = $2 AND column_name = $3",
-								  SPI_OK_DELETE, args, lengthof(args));
+	return rp_catalog_has_row("restored_settings") &&
+		   rp_catalog_execute("DELETE FROM replp2p.restored_settings"
+							  " WHERE coalesce(relation, to_regclass(table_name)) = $1 AND "
+							  "kind = $2 AND column_name = $3",
+							  SPI_OK_DELETE, args, lengthof(args)) > 0;
 }
 
 /*
@@ -155,7 +155,10 @@ table_restore(const AlterTableStmt *alter)
 		call_try(lfirst(cell));
 }
 
-/* Return the calls for all tables with a key; or those for the handler and the merges of one. */
+/*
+ * Return the calls for all tables with a key; or those for the handler and the merges of one. A
+ * partitioned table comes after its partitions, which have rows of their own.
+ */
 static List *
 calls_find(Oid relation, MemoryContext memory)
 {
@@ -167,11 +170,16 @@ calls_find(Oid relation, MemoryContext memory)
 	if (!rp_catalog_has_row("restored_settings"))
 		return NIL;
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT DISTINCT replp2p._restoring_call(s) COLLATE \"C\""
-					   " FROM replp2p.restored_settings s JOIN pg_index ON indrelid = relation"
-					   " WHERE ((indisprimary AND NOT has_identity_index) OR indisreplident)"
-					   " AND ($1 = 0 OR (indrelid = $1 AND kind <> 'placement')) ORDER BY 1",
-					   SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run(
+		"SELECT DISTINCT replp2p._restoring_call(s) COLLATE \"C\""
+		" FROM replp2p.restored_settings s JOIN pg_class c ON c.oid = relation"
+		" WHERE ($1 = 0 OR (relation = $1 AND kind <> 'placement'))"
+		" AND CASE relkind WHEN 'p' THEN NOT EXISTS (SELECT FROM replp2p.restored_settings l,"
+		"  pg_partition_ancestors(l.relation) a WHERE a.relid = s.relation"
+		"  AND l.relation <> s.relation AND l.kind = s.kind)"
+		" ELSE EXISTS (SELECT FROM pg_index WHERE indrelid = relation"
+		"  AND ((indisprimary AND NOT has_identity_index) OR indisreplident)) END ORDER BY 1",
+		SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
 		MemoryContext old = MemoryContextSwitchTo(memory);

@@ -16,7 +16,10 @@ void rp_restored_label_utility(RpUtilityCall *call);
 void rp_restored_key_utility(RpUtilityCall *call);
 /* Try all settings that are not in force yet. Call this regularly, outside a transaction. */
 void rp_restored_upkeep(RpNode *node);
-/* Forget a setting of the dump, because it is being set. column is "" except for a merge. */
-void rp_restored_forget(Oid relation, const char *kind, const char *column);
+/*
+ * Forget a setting of the dump, because it is being set, and return whether there was one. column
+ * is "" except for a merge.
+ */
+bool rp_restored_forget(Oid relation, const char *kind, const char *column);
 
 #endif /* RP_PLACEMENT_RESTORED_H */

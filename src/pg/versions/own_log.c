@@ -55,7 +55,7 @@ rp_own_log_follow(uint64 limit_seq)
 	 * The function that sets it locks the table until its invalidations are sent. So a local write
 	 * that needs the new handler is committed later, and this call accepts the invalidations before
 	 * that write is indexed. For the writes of apply, its own lock on the table has the same effect
-	 * (sql/set_handler.c).
+	 * (conflict/rules.c).
 	 */
 	AcceptInvalidationMessages();
 	following = true;

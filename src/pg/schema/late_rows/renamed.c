@@ -27,7 +27,7 @@
 #define HANDLER_FUNCTIONS \
 	"SELECT p.oid, c.oid, pg_catalog.format('%I.%I', n.nspname, p.proname)" \
 	" FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace" \
-	" JOIN pg_catalog.pg_class c ON c.reltype = p.proargtypes[0] AND c.relkind = 'r'" \
+	" JOIN pg_catalog.pg_class c ON c.reltype = p.proargtypes[0] AND c.relkind IN ('r', 'p')" \
 	" WHERE p.pronargs = 3 AND p.proargtypes[1] = c.reltype" \
 	" AND p.proargtypes[2] = 'replp2p.conflict'::pg_catalog.regtype"
 

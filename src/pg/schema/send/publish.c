@@ -98,7 +98,9 @@
 #include "schema/send/local_commands.h"
 #include "schema/send/lock_statements.h"
 #include "schema/send/locked_tables.h"
+#include "schema/send/merge_limits.h"
 #include "schema/send/outgoing.h"
+#include "schema/send/partition_rules.h"
 #include "schema/send/publish.h"
 #include "schema/send/query_watch.h"
 #include "schema/send/raises.h"
@@ -559,6 +561,18 @@ key_indexes_follow(const RpOutgoing *command, bool has_committed)
 		choice_publish(command->node, lfirst(cell));
 }
 
+/* Give new partitions their rules, which need their keys. Then check all merges. */
+static void
+rules_follow(const RpOutgoing *command)
+{
+	if ((command->touched.inheriting == NIL && !IsA(command->statement, AlterTableStmt) &&
+		 !IsA(command->statement, AlterDomainStmt)) ||
+		!rp_catalog_has_row("table_handlers"))
+		return;
+	rp_partition_rules_follow(command);
+	rp_merge_limits_refuse(command->before);
+}
+
 /*
  * Return whether a command has found other objects than command_begin() did. For example, DROP
  * TABLE IF EXISTS orders took no schema lock because there was no such table, and then another
@@ -653,6 +667,7 @@ command_send(RpOutgoing *command)
 		command_insert(command);
 		command->lock = RP_OUTGOING_UNLOCKED; /* the transaction keeps the lock until it ends */
 		key_indexes_follow(command, has_committed);
+		rules_follow(command);
 	}
 	if (has_committed)
 		PopActiveSnapshot();
