@@ -49,7 +49,7 @@ FROM replp2p.conflicts ORDER BY id;
 SET ROLE regress_replp2p_user;
 SELECT count(*) FROM replp2p.conflicts;
 RESET ROLE;
-GRANT SELECT ON first, guarded TO regress_replp2p_user;
+GRANT SELECT ON first, guarded, replp2p.conflicts TO regress_replp2p_user;
 SET ROLE regress_replp2p_user;
 SELECT relation, remote_row FROM replp2p.conflicts;
 SELECT relation, replicated FROM replp2p.tables ORDER BY relation::text;
@@ -95,6 +95,6 @@ REVOKE EXECUTE ON FUNCTION replp2p.create_group(name, text, name) FROM regress_r
 
 DELETE FROM replp2p.conflict_history;
 DROP TABLE guarded;
-REVOKE ALL ON first FROM regress_replp2p_user;
+REVOKE ALL ON first, replp2p.conflicts FROM regress_replp2p_user;
 REVOKE ALL ON PROCEDURE replp2p.exchange(bytea) FROM regress_replp2p_peer;
 DROP ROLE regress_replp2p_user, regress_replp2p_monitor, regress_replp2p_peer;

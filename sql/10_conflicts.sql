@@ -97,7 +97,7 @@ SELECT conflict('guarded', 'l', 'd', '{{id,1}}', NULL) AS deleted \gset
 SET ROLE regress_replp2p_user;
 SELECT replp2p.revert_conflict(:id);
 RESET ROLE;
-GRANT SELECT ON guarded TO regress_replp2p_user;
+GRANT SELECT ON guarded, replp2p.conflicts TO regress_replp2p_user;
 SET ROLE regress_replp2p_user;
 SELECT replp2p.revert_conflict(:id);
 SELECT replp2p.revert_conflict(:deleted);

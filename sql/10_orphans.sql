@@ -45,7 +45,7 @@ SET ROLE regress_replp2p_user;
 SELECT count(*) FROM replp2p.fk_violations();
 SELECT * FROM replp2p.fk_violations('tree');
 RESET ROLE;
-GRANT SELECT ON simple, tree TO regress_replp2p_user;
+GRANT SELECT ON simple, tree, replp2p.conflicts TO regress_replp2p_user;
 SET ROLE regress_replp2p_user;
 SELECT constraint_name FROM replp2p.fk_violations();
 SELECT * FROM replp2p.fk_violations('simple');

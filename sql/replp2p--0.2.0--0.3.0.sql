@@ -3,6 +3,99 @@
 -- complain if script is sourced in psql, rather than via ALTER EXTENSION
 \echo Use "ALTER EXTENSION replp2p UPDATE TO '0.3.0'" to load this file. \quit
 
+-- These rows can have values that were erased before a role got its privilege on the table. All roles may read
+-- the view conflicts, so a grant of their own can mean more.
+CREATE FUNCTION replp2p.may_see_conflicts(relation oid, writers_may boolean DEFAULT false)
+RETURNS boolean
+LANGUAGE sql STABLE
+RETURN coalesce(
+	(SELECT has_table_privilege(c.oid, 'SELECT')
+			AND has_schema_privilege(c.relnamespace, 'USAGE')
+			AND NOT row_security_active(c.oid)
+			AND (pg_has_role(c.relowner, 'USAGE')
+				 OR writers_may AND has_any_column_privilege(c.oid, 'UPDATE')
+				 OR EXISTS (SELECT FROM pg_catalog.pg_class v, aclexplode(v.relacl) a
+							WHERE v.relname = 'conflicts' AND v.relnamespace = 'replp2p'::regnamespace
+							  AND a.privilege_type = 'SELECT' AND a.grantee <> 0 AND pg_has_role(a.grantee, 'USAGE')))
+	 FROM pg_catalog.pg_class c WHERE c.oid = relation),
+	-- the table is gone, and may have had policies
+	pg_has_role('pg_read_all_data', 'USAGE') AND NOT row_security_active('replp2p.conflict_history'::regclass));
+COMMENT ON FUNCTION replp2p.may_see_conflicts(oid, boolean) IS
+'whether the views conflicts, displaced, failed_changes and, with writers_may, siblings show the rows of a table to the current user';
+REVOKE ALL ON FUNCTION replp2p.may_see_conflicts(oid, boolean) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION replp2p.may_see_conflicts(oid, boolean) TO PUBLIC;
+
+CREATE OR REPLACE VIEW replp2p.siblings WITH (security_barrier) AS
+	SELECT s.relation,
+		   s.key,
+		   s.row_data AS row,
+		   m.node_name AS origin,
+		   s.seq,
+		   timestamptz '2000-01-01 00:00:00+00' + s.stamp * interval '1 microsecond' AS stamp,
+		   s.is_winner,
+		   s.kind
+	FROM replp2p.sibling_rows s
+		 JOIN pg_catalog.pg_class c ON c.oid = s.relation
+		 LEFT JOIN replp2p.member_names m ON m.node_id = s.node_id AND m.epoch = s.epoch
+	WHERE replp2p.may_see_conflicts(c.oid, writers_may => true)
+	OFFSET 0;
+COMMENT ON VIEW replp2p.siblings IS
+'the concurrent versions of rows in tables with handler vector_clock, including the version that is in the table, until a later write replaces them; shows only tables that the user can read and update, or whose conflicts the user can see';
+
+CREATE OR REPLACE VIEW replp2p.displaced WITH (security_barrier) AS
+	SELECT d.relation,
+		   d.key,
+		   d.row_data AS row,
+		   o.node_name AS origin,
+		   nullif(d.seq, 0) AS seq,
+		   timestamptz '2000-01-01 00:00:00+00' + nullif(d.stamp, 0) * interval '1 microsecond' AS stamp,
+		   d.by_key AS displaced_by,
+		   b.node_name AS displaced_by_origin,
+		   nullif(d.by_seq, 0) AS displaced_by_seq,
+		   timestamptz '2000-01-01 00:00:00+00' + nullif(d.by_stamp, 0) * interval '1 microsecond' AS displaced_by_stamp,
+		   d.displaced_at
+	FROM replp2p.displaced_rows d
+		 JOIN pg_catalog.pg_class c ON c.oid = d.relation
+		 LEFT JOIN replp2p.member_names o ON o.node_id = d.node_id AND o.epoch = d.epoch
+		 LEFT JOIN replp2p.member_names b ON b.node_id = d.by_node_id AND b.epoch = d.by_epoch
+	WHERE replp2p.may_see_conflicts(c.oid)
+	OFFSET 0;
+COMMENT ON VIEW replp2p.displaced IS
+'rows that are kept outside of their table on all nodes, because a later row has the same value in another unique key; a row returns when the value is free, and is discarded when its primary key is written again; shows only tables whose conflicts the user can see';
+
+CREATE OR REPLACE VIEW replp2p.failed_changes WITH (security_barrier) AS
+	SELECT f.id,
+		   m.node_name AS origin,
+		   f.seq,
+		   timestamptz '2000-01-01 00:00:00+00' + f.stamp * interval '1 microsecond' AS stamp,
+		   CASE WHEN f.table_name IS NOT NULL
+				THEN array_to_string(format('%I.%I', f.schema_name, f.table_name) || f.more_tables, ', ')
+		   END AS relation,
+		   f.operation,
+		   CASE WHEN r.may_read THEN f.key END AS key,
+		   CASE WHEN r.may_read THEN f.remote_row END AS remote_row,
+		   CASE WHEN r.may_read OR NOT f.error_quotes_rows THEN f.error_message
+				ELSE '<insufficient privilege>'
+		   END AS error_message,
+		   CASE WHEN r.may_read THEN f.error_detail END AS error_detail,
+		   CASE WHEN r.may_read OR NOT f.error_quotes_rows THEN f.error_hint END AS error_hint,
+		   f.sqlstate,
+		   f.attempts,
+		   f.first_attempt,
+		   f.last_attempt
+	FROM replp2p.failed_transactions f
+		 LEFT JOIN replp2p.member_names m ON m.slot = f.slot
+		 CROSS JOIN replp2p.may_see_conflicts(f.relation) r (may_read)
+	WHERE r.may_read OR pg_has_role(current_user, 'pg_monitor', 'USAGE')
+	OFFSET 0;
+
+COMMENT ON COLUMN replp2p.failed_changes.key IS 'The key and the row, for users who see the conflicts of the table.';
+COMMENT ON COLUMN replp2p.failed_changes.remote_row IS 'The key and the row, for users who see the conflicts of the table.';
+COMMENT ON COLUMN replp2p.failed_changes.error_message IS 'The error. Parts that may quote the row are only for users who see the conflicts of the table.';
+COMMENT ON COLUMN replp2p.failed_changes.error_detail IS 'The error. Parts that may quote the row are only for users who see the conflicts of the table.';
+COMMENT ON COLUMN replp2p.failed_changes.error_hint IS 'The error. Parts that may quote the row are only for users who see the conflicts of the table.';
+COMMENT ON COLUMN replp2p.failed_changes.sqlstate IS 'The error. Parts that may quote the row are only for users who see the conflicts of the table.';
+
 CREATE OR REPLACE VIEW replp2p.conflicts WITH (security_barrier) AS
 	SELECT h.id,
 		   h.detected_at,
@@ -27,16 +120,10 @@ CREATE OR REPLACE VIEW replp2p.conflicts WITH (security_barrier) AS
 	FROM replp2p.conflict_history h
 		 LEFT JOIN replp2p.member_names l ON l.slot = h.local_slot
 		 LEFT JOIN replp2p.member_names r ON r.slot = h.remote_slot
-		 LEFT JOIN pg_catalog.pg_class c ON c.oid = h.relation
-	WHERE CASE WHEN c.oid IS NULL THEN pg_has_role(current_user, 'pg_read_all_data', 'USAGE')
-					AND NOT row_security_active(h.tableoid)	-- the table may have had policies
-			   ELSE has_table_privilege(c.oid, 'SELECT')
-					AND has_schema_privilege(c.relnamespace, 'USAGE')
-					AND NOT row_security_active(c.oid)
-					-- the role may have got its privilege only after the column was dropped
-					AND (h.conflict_type <> 'column_dropped' OR pg_has_role(c.relowner, 'USAGE'))
-		  END
+	WHERE replp2p.may_see_conflicts(h.relation)
 	OFFSET 0;
+COMMENT ON VIEW replp2p.conflicts IS
+'the conflicts that this node has resolved, with both rows and the result, the failed changes that it has skipped, and the rows that it had before it joined again; relationship is concurrent, after (the incoming change had seen the other row) or NULL (no conflict); shows only tables that the user owns, unless this view was granted to the user; limited by replp2p.conflict_history_days and replp2p.conflict_history_rows';
 COMMENT ON COLUMN replp2p.conflicts.message IS 'Error of a custom function, of a merged row, or of a skipped change; or the table of a row that was lost to a DROP or TRUNCATE.';
 COMMENT ON FUNCTION replp2p.acknowledge_conflicts() IS
 'say that you have looked at the writes that rejoin() could not publish, or that were lost to a DROP or TRUNCATE; they then expire like other conflicts; returns their number';

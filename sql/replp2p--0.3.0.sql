@@ -1211,6 +1211,26 @@ COMMENT ON VIEW replp2p.member_names IS 'the names of members as the other views
 -- EXPLAIN ANALYZE would show whether they match.
 --
 
+-- These rows can have values that were erased before a role got its privilege on the table. All roles may read
+-- the view conflicts, so a grant of their own can mean more.
+CREATE FUNCTION replp2p.may_see_conflicts(relation oid, writers_may boolean DEFAULT false)
+RETURNS boolean
+LANGUAGE sql STABLE
+RETURN coalesce(
+	(SELECT has_table_privilege(c.oid, 'SELECT')
+			AND has_schema_privilege(c.relnamespace, 'USAGE')
+			AND NOT row_security_active(c.oid)
+			AND (pg_has_role(c.relowner, 'USAGE')
+				 OR writers_may AND has_any_column_privilege(c.oid, 'UPDATE')
+				 OR EXISTS (SELECT FROM pg_catalog.pg_class v, aclexplode(v.relacl) a
+							WHERE v.relname = 'conflicts' AND v.relnamespace = 'replp2p'::regnamespace
+							  AND a.privilege_type = 'SELECT' AND a.grantee <> 0 AND pg_has_role(a.grantee, 'USAGE')))
+	 FROM pg_catalog.pg_class c WHERE c.oid = relation),
+	-- the table is gone, and may have had policies
+	pg_has_role('pg_read_all_data', 'USAGE') AND NOT row_security_active('replp2p.conflict_history'::regclass));
+COMMENT ON FUNCTION replp2p.may_see_conflicts(oid, boolean) IS
+'whether the views conflicts, displaced, failed_changes and, with writers_may, siblings show the rows of a table to the current user';
+
 CREATE VIEW replp2p.conflicts WITH (security_barrier) AS
 	SELECT h.id,
 		   h.detected_at,
@@ -1235,18 +1255,10 @@ CREATE VIEW replp2p.conflicts WITH (security_barrier) AS
 	FROM replp2p.conflict_history h
 		 LEFT JOIN replp2p.member_names l ON l.slot = h.local_slot
 		 LEFT JOIN replp2p.member_names r ON r.slot = h.remote_slot
-		 LEFT JOIN pg_catalog.pg_class c ON c.oid = h.relation
-	WHERE CASE WHEN c.oid IS NULL THEN pg_has_role(current_user, 'pg_read_all_data', 'USAGE')
-					AND NOT row_security_active(h.tableoid)	-- the table may have had policies
-			   ELSE has_table_privilege(c.oid, 'SELECT')
-					AND has_schema_privilege(c.relnamespace, 'USAGE')
-					AND NOT row_security_active(c.oid)
-					-- the role may have got its privilege only after the column was dropped
-					AND (h.conflict_type <> 'column_dropped' OR pg_has_role(c.relowner, 'USAGE'))
-		  END
+	WHERE replp2p.may_see_conflicts(h.relation)
 	OFFSET 0;
 COMMENT ON VIEW replp2p.conflicts IS
-'the conflicts that this node has resolved, with both rows and the result, the failed changes that it has skipped, and the rows that it had before it joined again; relationship is concurrent, after (the incoming change had seen the other row) or NULL (no conflict); shows only tables of which the user can read all rows; limited by replp2p.conflict_history_days and replp2p.conflict_history_rows';
+'the conflicts that this node has resolved, with both rows and the result, the failed changes that it has skipped, and the rows that it had before it joined again; relationship is concurrent, after (the incoming change had seen the other row) or NULL (no conflict); shows only tables that the user owns, unless this view was granted to the user; limited by replp2p.conflict_history_days and replp2p.conflict_history_rows';
 
 CREATE VIEW replp2p.siblings WITH (security_barrier) AS
 	SELECT s.relation,
@@ -1260,12 +1272,10 @@ CREATE VIEW replp2p.siblings WITH (security_barrier) AS
 	FROM replp2p.sibling_rows s
 		 JOIN pg_catalog.pg_class c ON c.oid = s.relation
 		 LEFT JOIN replp2p.member_names m ON m.node_id = s.node_id AND m.epoch = s.epoch
-	WHERE has_table_privilege(c.oid, 'SELECT')
-	  AND has_schema_privilege(c.relnamespace, 'USAGE')
-	  AND NOT row_security_active(c.oid)
+	WHERE replp2p.may_see_conflicts(c.oid, writers_may => true)
 	OFFSET 0;
 COMMENT ON VIEW replp2p.siblings IS
-'the concurrent versions of rows in tables with handler vector_clock, including the version that is in the table, until a later write replaces them; shows only tables that the user can read';
+'the concurrent versions of rows in tables with handler vector_clock, including the version that is in the table, until a later write replaces them; shows only tables that the user can read and update, or whose conflicts the user can see';
 
 -- The third argument of a custom handler: f(older T, newer T, conflict replp2p.conflict).
 CREATE TYPE replp2p.conflict AS (
@@ -1297,12 +1307,10 @@ CREATE VIEW replp2p.displaced WITH (security_barrier) AS
 		 JOIN pg_catalog.pg_class c ON c.oid = d.relation
 		 LEFT JOIN replp2p.member_names o ON o.node_id = d.node_id AND o.epoch = d.epoch
 		 LEFT JOIN replp2p.member_names b ON b.node_id = d.by_node_id AND b.epoch = d.by_epoch
-	WHERE has_table_privilege(c.oid, 'SELECT')
-	  AND has_schema_privilege(c.relnamespace, 'USAGE')
-	  AND NOT row_security_active(c.oid)
+	WHERE replp2p.may_see_conflicts(c.oid)
 	OFFSET 0;
 COMMENT ON VIEW replp2p.displaced IS
-'rows that are kept outside of their table on all nodes, because a later row has the same value in another unique key; a row returns when the value is free, and is discarded when its primary key is written again; shows only tables that the user can read';
+'rows that are kept outside of their table on all nodes, because a later row has the same value in another unique key; a row returns when the value is free, and is discarded when its primary key is written again; shows only tables whose conflicts the user can see';
 
 CREATE FUNCTION replp2p.get_stat_conflicts(
 	OUT relation regclass,
@@ -1756,7 +1764,7 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_resume_apply';
 COMMENT ON FUNCTION replp2p.resume_apply(name) IS
 'apply changes again after pause_apply()';
 
--- A user who can read the table sees all columns. Others with pg_monitor do not see values of rows.
+-- A user who can see the conflicts of the table sees all columns. Others with pg_monitor do not see values of rows.
 CREATE VIEW replp2p.failed_changes WITH (security_barrier) AS
 	SELECT f.id,
 		   m.node_name AS origin,
@@ -1779,15 +1787,7 @@ CREATE VIEW replp2p.failed_changes WITH (security_barrier) AS
 		   f.last_attempt
 	FROM replp2p.failed_transactions f
 		 LEFT JOIN replp2p.member_names m ON m.slot = f.slot
-		 LEFT JOIN pg_catalog.pg_class c ON c.oid = f.relation
-		 CROSS JOIN LATERAL (
-			SELECT CASE WHEN c.oid IS NULL THEN pg_has_role(current_user, 'pg_read_all_data', 'USAGE')
-							 AND NOT row_security_active(f.tableoid)	-- the table may have policies
-						ELSE has_table_privilege(c.oid, 'SELECT')
-							 AND has_schema_privilege(c.relnamespace, 'USAGE')
-							 AND NOT row_security_active(c.oid)
-				   END AS may_read
-		 ) r
+		 CROSS JOIN replp2p.may_see_conflicts(f.relation) r (may_read)
 	WHERE r.may_read OR pg_has_role(current_user, 'pg_monitor', 'USAGE')
 	OFFSET 0;
 COMMENT ON VIEW replp2p.failed_changes IS
@@ -3292,12 +3292,12 @@ COMMENT ON COLUMN replp2p.failed_changes.seq IS 'Node, seq and stamp of the tran
 COMMENT ON COLUMN replp2p.failed_changes.stamp IS 'Node, seq and stamp of the transaction.';
 COMMENT ON COLUMN replp2p.failed_changes.relation IS 'Table and kind of the change that fails.';
 COMMENT ON COLUMN replp2p.failed_changes.operation IS 'Table and kind of the change that fails.';
-COMMENT ON COLUMN replp2p.failed_changes.key IS 'The key and the row, for users who may read the table.';
-COMMENT ON COLUMN replp2p.failed_changes.remote_row IS 'The key and the row, for users who may read the table.';
-COMMENT ON COLUMN replp2p.failed_changes.error_message IS 'The error. Parts that may quote the row are only for users who may read the table.';
-COMMENT ON COLUMN replp2p.failed_changes.error_detail IS 'The error. Parts that may quote the row are only for users who may read the table.';
-COMMENT ON COLUMN replp2p.failed_changes.error_hint IS 'The error. Parts that may quote the row are only for users who may read the table.';
-COMMENT ON COLUMN replp2p.failed_changes.sqlstate IS 'The error. Parts that may quote the row are only for users who may read the table.';
+COMMENT ON COLUMN replp2p.failed_changes.key IS 'The key and the row, for users who see the conflicts of the table.';
+COMMENT ON COLUMN replp2p.failed_changes.remote_row IS 'The key and the row, for users who see the conflicts of the table.';
+COMMENT ON COLUMN replp2p.failed_changes.error_message IS 'The error. Parts that may quote the row are only for users who see the conflicts of the table.';
+COMMENT ON COLUMN replp2p.failed_changes.error_detail IS 'The error. Parts that may quote the row are only for users who see the conflicts of the table.';
+COMMENT ON COLUMN replp2p.failed_changes.error_hint IS 'The error. Parts that may quote the row are only for users who see the conflicts of the table.';
+COMMENT ON COLUMN replp2p.failed_changes.sqlstate IS 'The error. Parts that may quote the row are only for users who see the conflicts of the table.';
 COMMENT ON COLUMN replp2p.failed_changes.attempts IS 'Number of attempts, and the times of the first and the last.';
 COMMENT ON COLUMN replp2p.failed_changes.first_attempt IS 'Number of attempts, and the times of the first and the last.';
 COMMENT ON COLUMN replp2p.failed_changes.last_attempt IS 'Number of attempts, and the times of the first and the last.';
@@ -3687,6 +3687,7 @@ GRANT EXECUTE ON FUNCTION
 	replp2p.wait_for_replication(text, integer, interval),
 	replp2p.is_ready(boolean, interval),
 	replp2p.is_leader(),
+	replp2p.may_see_conflicts(oid, boolean),
 	replp2p.revert_conflict(bigint),
 	replp2p.fk_violations(regclass)
 	TO PUBLIC;

@@ -87,6 +87,7 @@ program_stop($open, 'TERM');
 @idle = ();
 
 $g->ddl('CREATE ROLE support; CREATE TABLE shown (LIKE t INCLUDING ALL); GRANT SELECT ON shown TO support');
+$g->sql_all('GRANT SELECT ON replp2p.conflicts TO support');
 $g->write_at_once(map { $_ => "INSERT INTO shown VALUES (2, 'from $_'); INSERT INTO t VALUES (2, 'confidential $_')" } 'a', 'b');
 $g->sync;
 is(statuses('/conflicts'), 404, 'there are no rows unless a role is chosen');

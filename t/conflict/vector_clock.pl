@@ -148,8 +148,8 @@ subtest 'who sees them' => sub {
 	start();
 	cross([ 'a', "UPDATE t SET v = 'one' WHERE id = $id" ], [ 'b', "UPDATE t SET v = 'two' WHERE id = $id" ]);
 	my $count = "SELECT count(*) > 0 FROM replp2p.siblings";
-	$g->ddl_alone('a', 'CREATE ROLE reader; CREATE ROLE stranger; GRANT SELECT ON t TO reader');
-	is($g->sql('a', "SET ROLE reader; $count"), 't', 'who may read the table');
+	$g->ddl_alone('a', 'CREATE ROLE reader; CREATE ROLE stranger; GRANT SELECT, UPDATE ON t TO reader');
+	is($g->sql('a', "SET ROLE reader; $count"), 't', 'who may read and update the table');
 	is($g->sql('a', "SET ROLE stranger; $count"), 'f', 'nobody else');
 	$g->ddl_alone('a', 'ALTER TABLE t ENABLE ROW LEVEL SECURITY');
 	is($g->sql('a', "SET ROLE reader; $count"), 'f', 'nobody from whom row security would hide rows');

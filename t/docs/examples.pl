@@ -269,7 +269,7 @@ SELECT proname || '(' || coalesce((
 FROM pg_proc WHERE pronamespace = 'replp2p'::regnamespace AND NOT proname ^@ '_'
 SQL
 # not for users
-my $internal = qr/^(?:get_stat_|get_events|get_sequence|get_schema_turn|get_placements|get_partners|get_feeds|get_waiting_rows|guard_received_rows|get_dumped_settings|set_sequence|send_notification|(?:try_)?advisory_call|check_copied_row|get_table_handlers|(?:node|group|publisher)_fingerprint|get_protocol_versions|bind_restored_setting|check_prerequisites|refuse_rewrite)/;
+my $internal = qr/^(?:get_stat_|get_events|get_sequence|get_schema_turn|get_placements|get_partners|get_feeds|get_waiting_rows|guard_received_rows|get_dumped_settings|set_sequence|send_notification|(?:try_)?advisory_call|check_copied_row|may_see_conflicts|get_table_handlers|(?:node|group|publisher)_fingerprint|get_protocol_versions|bind_restored_setting|check_prerequisites|refuse_rewrite)/;
 same_lists(\@there, \@functions, 'functions');
 
 # results

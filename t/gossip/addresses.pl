@@ -194,7 +194,7 @@ is($g->sql('a', "SELECT status FROM replp2p.preflight('@{[ $g->dsn_of('b') ]}') 
 $g->ddl_alone('b', <<'SQL');
 CREATE ROLE watcher LOGIN IN ROLE pg_monitor;
 CREATE ROLE reader LOGIN IN ROLE pg_monitor;
-GRANT SELECT ON t TO reader;
+GRANT SELECT ON t, replp2p.conflicts TO reader;
 CREATE FUNCTION refuse(v text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RAISE EXCEPTION 'no % here', v; END $$;
 CREATE INDEX ON t (refuse(v));
 SQL

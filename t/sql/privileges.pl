@@ -17,6 +17,47 @@ cases([qw(a b)],
 		like($said, qr/^\d+\nlog$/m, 'and keeps its setting');
 	},
 
+	'Only the owner of a table sees the values of its conflicts, unless a superuser grants more' => sub {
+		my ($g) = @_;
+		my @views = qw(conflicts displaced siblings failed_changes);
+
+		my sub seen
+		{
+			my ($role) = @_;
+			return join ' ', grep { $g->sql_as($role, 'b', "TABLE replp2p.$_") =~ /erased/ } @views;
+		}
+
+		$g->ddl(<<~'SQL');
+			CREATE ROLE keeper LOGIN; CREATE ROLE analyst LOGIN IN ROLE pg_monitor; CREATE ROLE app LOGIN;
+			CREATE ROLE everything LOGIN IN ROLE pg_read_all_data;
+			CREATE TABLE person (id int PRIMARY KEY, name text UNIQUE, v text); CREATE TABLE failing (v text PRIMARY KEY);
+			ALTER TABLE person OWNER TO keeper; ALTER TABLE failing OWNER TO keeper;
+			GRANT SELECT ON person, failing TO analyst; GRANT ALL ON person, failing TO app;
+			SELECT replp2p.set_conflict_handler('person', 'vector_clock');
+			SQL
+		$g->ddl_at_once(a => q{INSERT INTO person VALUES (1, 'x', 'erased'), (2, 'same', 'erased')},
+			b => q{INSERT INTO person VALUES (1, 'y', NULL), (3, 'same', NULL)});
+		$g->ddl_alone('b', 'CREATE INDEX odd ON failing ((v::int))');
+		$g->sql('a', q{INSERT INTO failing VALUES ('erased')});
+		$g->eventually('b', 'SELECT count(*) > 0 FROM replp2p.failed_changes') or die;
+
+		is(seen('keeper'), "@views", 'the owner sees them');
+		is(seen($_), '', "the reader $_ does not") foreach qw(analyst everything);
+		is(seen('app'), 'siblings', 'a writer sees only the siblings, which it must resolve');
+		my $id = $g->sql('b', 'SELECT min(id) FROM replp2p.conflicts');
+		like($g->sql_as('app', 'b', "SELECT replp2p.revert_conflict($id)"), qr/no conflict $id that you can see/,
+			'and cannot bring a lost row back');
+
+		$g->ddl_alone('b', 'DROP INDEX odd');
+		$g->sql('b', 'SELECT replp2p.retry_failed(id) FROM replp2p.failed_changes');
+		$g->ddl('CREATE ROLE auditor; GRANT auditor TO analyst');
+		$g->sql('b', 'GRANT SELECT ON replp2p.conflicts TO auditor');
+		is(seen('analyst'), 'conflicts displaced siblings', 'a grant on the view opens them');
+		$g->ddl('REVOKE SELECT ON person FROM analyst');
+		is(seen('analyst'), '', 'but only for the tables that the role may read');
+		$g->sql('b', 'REVOKE SELECT ON replp2p.conflicts FROM auditor');
+	},
+
 	'No condition of a reader is evaluated for the hidden rows of our views' => sub {
 		my ($g) = @_;
 

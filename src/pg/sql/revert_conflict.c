@@ -190,7 +190,8 @@ conflict_visible_required(int64 id)
 							   &arg, 1));
 
 	/* the view cannot use an index */
-	if (OidIsValid(table) && rp_table_is_readable(table))
+	if (OidIsValid(table) && rp_table_is_readable(table) &&
+		has_privs_of_role(GetUserId(), rp_table_owner(table)))
 		return;
 	SPI_connect();
 	if (SPI_execute_with_args(
@@ -200,8 +201,9 @@ conflict_visible_required(int64 id)
 	if (SPI_processed == 0)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
 				errmsg("there is no conflict " INT64_FORMAT " that you can see", id),
-				errhint("See replp2p.conflicts on this node. It shows only conflicts of tables "
-						"that you can read completely."));
+				errhint(
+					"See replp2p.conflicts on this node. It shows the conflicts of a table to its "
+					"owner, and to readers to whom a superuser has granted the view."));
 	SPI_finish();
 }
 
