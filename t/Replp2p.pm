@@ -508,7 +508,7 @@ sub change_alone
 
 	$self->sql($name, "SELECT replp2p.exclude_table('$table')");
 	$self->sql($name, $sql);
-	$self->sql($name, "SELECT replp2p.include_table('$table')");
+	$self->sql($name, "SET replp2p.replicate_ddl = off; SELECT replp2p.include_table('$table')");
 }
 
 # End clients that are still running. Return true if all of them were. The sessions of pgbench have ended

@@ -144,6 +144,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_CAPTURE_STUCK = 175,
 	P2P_FOUND_UNGUARDED_WRITES = 176,
 	P2P_FOUND_ARCHIVE_LATE = 178,  /* a: WAL file */
+	P2P_FOUND_KEY_TYPES = 221,     /* 1: tables */
 	P2P_FOUND_MERGE_LIMITED = 220, /* 1: columns */
 
 	/* feeds; a: the first partner; 1: partners */

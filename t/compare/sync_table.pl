@@ -16,6 +16,35 @@ sub await_stable
 }
 
 cases([qw(a b)],
+	'include_table() is refused if the table has other rows on the nodes that replicate it' => sub {
+		my ($g) = @_;
+
+		my sub include { return $g->sql_as('postgres', $_[0], "$_[2]; SELECT replp2p.include_table('$_[1]')") }
+
+		$g->ddl('CREATE TABLE t (id int PRIMARY KEY, v text) PARTITION BY LIST (id); CREATE TABLE t1 PARTITION OF t FOR VALUES IN (0);
+			CREATE TABLE t2 PARTITION OF t DEFAULT; INSERT INTO t SELECT generate_series(1, 30000);
+			CREATE TABLE keyless (id int); INSERT INTO keyless VALUES (1)');
+		$g->sql('a', q{SELECT replp2p.exclude_table('t'), replp2p.exclude_table('keyless')});
+		foreach my $change ('INSERT INTO t VALUES (0)', q{UPDATE t SET v = 'x' WHERE id = 29999}, 'DELETE FROM t', 'TRUNCATE t')
+		{
+			like(include('a', 't', "BEGIN; $change"), qr/55000: cannot include table "t\d".*other rows on node "b".*copy_from/s, $change);
+		}
+		like(include('a', 'keyless', 'BEGIN; INSERT INTO keyless VALUES (1)'), qr/other rows/, 'also without a key');
+		unlike(include('a', $_, ''), qr/ERROR|NOTICE/, "$_ is included with equal rows") foreach qw(t keyless);
+
+		$g->sql_all(q{SELECT replp2p.exclude_table('t1')});
+		unlike(include('a', 't1', 'INSERT INTO t VALUES (0)'), qr/ERROR/, 'if all nodes exclude a table, the first one is free');
+		like(include('b', 't1', ''), qr/other rows on node "a"/, 'and the next one is not');
+		$g->sql('b', q{SELECT replp2p.include_table('t1', copy_from => 'a')});
+		ok($g->eventually('b', 'SELECT count(*) = 1 FROM t1'), 'it can copy the rows');
+
+		$g->sql('a', q{SELECT replp2p.exclude_table('t1')});
+		$g->node('b')->stop;
+		like(include('a', 't1', ''), qr/cannot include table "t1".*cannot be compared/s, 'a node that is down proves nothing');
+		$g->node('b')->start;
+		$g->up('b');
+	},
+
 	'A repair after include_table() does not stay reserved if its worker never begins' => sub {
 		my ($g) = @_;
 

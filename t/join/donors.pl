@@ -55,7 +55,7 @@ $g->sql($_, 'GRANT pg_read_all_data TO peer') foreach 'b', 'c';	# the sponsor le
 $g->ddl_alone($_, 'CREATE ROLE mallory; ALTER TABLE replaced OWNER TO mallory') foreach 'b', 'c';
 $g->sql($_, "SELECT replp2p.exclude_table('replaced')") foreach 'b', 'c';
 $g->sql($_, "UPDATE replaced SET v = repeat('m', 400)") foreach 'b', 'c';
-$g->sql($_, "SELECT replp2p.include_table('replaced')") foreach 'b', 'c';
+$g->ddl_alone($_, "SELECT replp2p.include_table('replaced')") foreach 'b', 'c';
 my @tables = qw(wide other composite emptied by_index keyless claims clocked);
 
 # Test that all tables are equal on all nodes.

@@ -191,7 +191,7 @@ Replp2p::figure('damaged messages of FETCH: ' . garbled());
 unlink "$order.done";
 my @comparisons = map {
 	(q{SELECT replp2p.exclude_table('compared')}, q{UPDATE compared SET p = NULL},
-		q{SELECT replp2p.include_table('compared')},
+		q{SET replp2p.replicate_ddl = off; SELECT replp2p.include_table('compared')},
 		(q{SELECT count(*) FROM replp2p.verify('compared')}) x 5,
 		(q{SELECT replp2p.sync_table('compared', 'a')}) x 2)
 } 1 .. 6 * $rounds;

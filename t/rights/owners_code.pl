@@ -253,6 +253,7 @@ CREATE FUNCTION m.on_revert() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM
 CREATE TRIGGER on_revert BEFORE UPDATE ON m.reverted FOR EACH ROW EXECUTE FUNCTION m.on_revert();
 SQL
 mallory('b', 'INSERT INTO m.excluded VALUES (1, 1)');
+$g->sync;
 $g->sql('b', "SELECT replp2p.exclude_table('m.excluded'); SELECT replp2p.include_table('m.excluded')");
 is(run_as('exclude', 'client backend'), 'mallory', 'include_table() runs no index function');
 is_plain('include_table(): the owner stays an ordinary user');

@@ -7,6 +7,35 @@ use Replp2p::Cases;
 use Test::More;
 
 cases([qw(a b)],
+	'A key is refused if its type does not tell which values are equal' => sub {
+		my ($g) = @_;
+
+		my sub said { return $g->sql_as('postgres', 'a', "BEGIN; $_[0]") }
+
+		$g->ddl(join '', (map { "CREATE EXTENSION $_;" } qw(cube seg ltree isn citext hstore)), <<~'SQL');
+			CREATE DOMAIN place AS cube; CREATE TYPE search AS (n int, q tsquery[]); CREATE TYPE span AS RANGE (subtype = cube);
+			CREATE TYPE mood AS ENUM ('sad');
+			SQL
+		like(said("CREATE TABLE t (id int, k $_, PRIMARY KEY (id, k))"), qr/0A000: cannot replicate the key of table "t".*HINT/s, $_)
+		  foreach qw(cube tsquery seg place place[] search span span_multirange);
+		like(said($_), qr/cannot replicate the key/, $_)
+		  foreach 'CREATE TABLE t (k cube); ALTER TABLE t ADD PRIMARY KEY (k)',
+		  'CREATE TABLE t (k cube NOT NULL UNIQUE)',
+		  'CREATE TABLE t (k cube NOT NULL); CREATE UNIQUE INDEX ON t (k)',
+		  'CREATE TABLE t (id int PRIMARY KEY, k cube NOT NULL CONSTRAINT u UNIQUE); ALTER TABLE t REPLICA IDENTITY USING INDEX u',
+		  'CREATE TABLE t (k text PRIMARY KEY); ALTER TABLE t ALTER k TYPE tsquery USING k::tsquery',
+		  'CREATE TABLE t (id int, k cube, PRIMARY KEY (id, k)) PARTITION BY LIST (id)',
+		  'CREATE UNLOGGED TABLE t (k cube PRIMARY KEY); ALTER TABLE t SET LOGGED';
+		unlike(said("CREATE TABLE t (k $_ PRIMARY KEY)"), qr/ERROR/, "$_ is accepted")
+		  foreach qw(ltree isbn ean13 citext hstore tsvector mood regclass varbit money pg_lsn xid8 tid name "char" macaddr8 oidvector);
+		unlike(said('CREATE TABLE t (id int, k cube UNIQUE, PRIMARY KEY (id) INCLUDE (k))'), qr/ERROR/, 'and so is cube outside of the key');
+
+		$g->ddl_alone($_, 'CREATE TABLE older (id int, k cube, PRIMARY KEY (id, k)) PARTITION BY LIST (id)') foreach $g->names;
+		$g->ddl(q{ALTER TABLE older ADD v text; CREATE TABLE part PARTITION OF older DEFAULT; INSERT INTO older VALUES (1, '(1)')});
+		$g->same('older', 'a table that has such a key goes on working');
+		like($g->findings('b', 'tables'), qr/key.*public\.older/, 'and health() names it');
+	},
+
 	# The hash functions of the server cannot decide that: they give 2 and 2 << 32 the same hash, and 5.0 and
 	# -5.0.
 	'Apply takes two keys for the same one exactly if they are equal' => sub {
@@ -58,7 +87,9 @@ cases([qw(a b)],
 			CREATE TYPE pair AS (x amount, y text);
 			CREATE TABLE wide (id int PRIMARY KEY, x int[]);
 			SQL
-		$g->ddl(for_all(sub { "CREATE TABLE d$_[0] (k $_[1] PRIMARY KEY); CREATE TABLE e$_[0] (k $_[1] PRIMARY KEY);" }));
+		# a group refuses a new key of type tsquery, but can have an older one
+		$g->ddl_alone($_, for_all(sub { "CREATE TABLE d$_[0] (k $_[1] PRIMARY KEY); CREATE TABLE e$_[0] (k $_[1] PRIMARY KEY);" }))
+		  foreach $g->names;
 
 		# The later delete on b removes the row of a only if it has the same key.
 		$g->ddl_at_once(

@@ -162,7 +162,7 @@ cases([qw(a b)],
 		like(said($g, 'a', q{SELECT replp2p.include_table('metrics')}), qr/cannot include table public.day_2/, 'the parent cannot be included');
 		goes_on($g);
 		ok(!has($g, 'b', $_), "b lacks $_") foreach qw(day_2 day_4 part_2);
-		$g->sql('a', q{DROP TABLE parted, day_2, day_3, day_4; SELECT replp2p.include_table('metrics')});
+		$g->sql('a', q{DROP TABLE parted, day_2, day_3, day_4; SET replp2p.replicate_ddl = off; SELECT replp2p.include_table('metrics')});
 	},
 
 	'A table that the apply worker creates from C is excluded' => sub {

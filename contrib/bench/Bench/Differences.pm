@@ -119,7 +119,7 @@ sub plant
 
 	$wrong->sql("SELECT replp2p.exclude_table('document')");
 	$wrong->sql($PLANTED{$_}) foreach sort keys %PLANTED;
-	$wrong->sql("SELECT replp2p.include_table('document')");
+	$wrong->sql("SET replp2p.replicate_ddl = off; SELECT replp2p.include_table('document')");
 	return (@clients, clients_start($group, $wrong));
 }
 

@@ -697,7 +697,7 @@ ranges_visit(RpComparison *comparison, RpOther *other, RpRangesVisit visit, void
 					  : (int) Max(MAX_LISTED / (comparison->nrows / P2P_COMPARE_RANGES + 1), 1);
 	int next = 0;
 
-	for (int left = found; answered && left > 0;)
+	for (int left = found; visit != NULL && answered && left > 0;)
 	{
 		uint8 ranges[P2P_COMPARE_RANGES / 8] = {0};
 		int n = 0;

@@ -103,8 +103,8 @@ typedef bool (*RpRangesVisit)(RpComparison *comparison, RpOther *other, const ui
 							  void *arg);
 /*
  * Find the hash ranges (core/p2p_compare.h) of the current piece whose rows differ on the member
- * `other`, and pass them to `visit` in groups. Returns the number of differing ranges. Returns -1
- * if the member could not answer, with the reason in other->call.error.
+ * `other`, and pass them to `visit` in groups, unless that is NULL. Returns the number of differing
+ * ranges. Returns -1 if the member could not answer, with the reason in other->call.error.
  */
 int rp_comparison_ranges(RpComparison *comparison, RpOther *other, RpRangesVisit visit, void *arg);
 /*

@@ -129,8 +129,8 @@ rp_repair_after_commit(Oid relid, const char *from_node)
 	if (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
 		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
 				errmsg("a partitioned table cannot be copied in the same call"),
-				errhint("Call replp2p.include_table() without copy_from, commit, and then call "
-						"replp2p.sync_table()."));
+				errhint("Call replp2p.include_table() with copy_from for each partition, one after "
+						"the other. Then include the table without it."));
 	if (!registered)
 	{
 		RegisterXactCallback(request_carry_out, NULL);

@@ -312,7 +312,7 @@ rp_compared_table_lock(const P2pCompare *compare, const char **refusal)
 		relid = rp_copy_materialized_view(compare->schema, compare->table);
 	if (!OidIsValid(relid))
 	{
-		*refusal = excluded ? "the table is excluded there"
+		*refusal = excluded ? RP_EXCLUDED_THERE
 							: psprintf("there is no replicated table \"%s.%s\"", compare->schema,
 									   compare->table);
 		return InvalidOid;

@@ -12,6 +12,9 @@
 #include "compare/look.h"
 #include "node/shmem.h"
 
+/* Why a member does not compare an excluded table. Other releases look for this text. */
+#define RP_EXCLUDED_THERE "the table is excluded there"
+
 /*
  * Answer another member's COMPARE request about a local table. `reply` is the reply buffer of the
  * CALL statement that delivered the request.

@@ -18,6 +18,7 @@
 #include "node/subjects/conflict_counts.h"
 #include "node/subjects/stats.h"
 #include "query/catalog.h"
+#include "schema/send/key_types.h"
 #include "schema/send/merge_limits.h"
 #include "schema/turn/turn_owner.h"
 #include "support/error_text.h"
@@ -105,6 +106,9 @@ rp_check_tables(RpHealthRun *run)
 			psprintf(NAMES("SELECT DISTINCT relation::regclass || '.' || quote_ident(column_name)"
 						   " AS name FROM (%s) l"),
 					 rp_merge_limits_sql));
+	find_some(run, P2P_FOUND_KEY_TYPES,
+			  psprintf(NAMES("SELECT DISTINCT relation::regclass::text AS name FROM (%s) k"),
+					   rp_key_types_sql("true")));
 	find_some(run, P2P_FOUND_ASIDE,
 			  NAMES("SELECT relation::text AS name FROM replp2p.aside_tables"
 					" WHERE NOT placed AND EXISTS (SELECT FROM pg_catalog.pg_class c"

@@ -428,6 +428,12 @@ static const RpKind kinds[] = {
 		 "Drop the constraint of the table or domain. Or set the merge to none with "
 		 "replp2p.set_column_merge(), and correct the rows that violate it.",
 		 true},
+	[P2P_FOUND_KEY_TYPES] =
+		{"tables", WARN,
+		 "tables that can differ after a conflict, because of a type in their key: {1}{more}",
+		 "Give them a primary key without types such as cube or tsquery. Then call "
+		 "replp2p.verify().",
+		 true},
 	[P2P_FOUND_DUMP_SETTINGS] =
 		{"tables", WARN,
 		 "tables that do not have the handler, merge or placement from their dump yet: {1}{more}",

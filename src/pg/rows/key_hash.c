@@ -11,7 +11,8 @@
  *
  * Only the hash function knows which values are equal for a type like hstore, or under a
  * nondeterministic collation. The form of such a value is its hash with several seeds. If there is
- * no hash function either, the form is its text. Equal values of tsquery can differ in that.
+ * no hash function either, the form is its text. Equal values can differ in that, so
+ * schema/send/key_types.c refuses most such keys.
  */
 #include "postgres.h"
 

@@ -25,11 +25,13 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "compare/included.h"
 #include "compare/repair_sql.h"
 #include "compare/verify_sql.h"
 #include "membership/setup.h"
 #include "node/lifecycle/at_commit.h"
 #include "query/catalog.h"
+#include "schema/send/publish.h"
 #include "schema/send/undeclared.h"
 #include "tables/excluded.h"
 #include "tables/placement_label.h"
@@ -83,8 +85,10 @@ exclusion_change(Oid relation, bool exclude)
 static bool
 table_change(Oid relation, bool exclude, bool copies)
 {
+	MemoryContext caller = CurrentMemoryContext;
 	RpCatalog catalog;
 	List *relations;
+	List *kept = NIL; /* tables that change, and keep their rows */
 	ListCell *cell;
 	bool changed = false;
 
@@ -101,7 +105,20 @@ table_change(Oid relation, bool exclude, bool copies)
 					   get_rel_name(relation)),
 				errhint("Repeat this when there is a row in replp2p.stat_join."));
 	foreach(cell, relations)
-		changed |= exclusion_change(lfirst_oid(cell), exclude);
+	{
+		if (!exclusion_change(lfirst_oid(cell), exclude))
+			continue;
+		changed = true;
+		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION &&
+			rp_table_refusal(lfirst_oid(cell), rp_never_replicated_reason) == NULL &&
+			!(copies && lfirst_oid(cell) == relation))
+		{
+			MemoryContext spi = MemoryContextSwitchTo(caller);
+
+			kept = lappend_oid(kept, lfirst_oid(cell));
+			MemoryContextSwitchTo(spi);
+		}
+	}
 	if (changed && !exclude && rp_table_has_rows(relation))
 	{
 		/*
@@ -116,15 +133,12 @@ table_change(Oid relation, bool exclude, bool copies)
 			rp_catalog_run("INSERT INTO replp2p.included_tables VALUES ($1) ON CONFLICT DO NOTHING",
 						   SPI_OK_INSERT, &table, 1);
 		}
-		if (!copies)
-			ereport(NOTICE,
-					errmsg("existing rows of table \"%s\" are not copied to other nodes",
-						   get_rel_name(relation)),
-					errdetail("Later changes are replicated, including changes of rows that other "
-							  "nodes do not have."),
-					errhint("Make sure that the table has the same rows on all nodes."));
 	}
 	rp_catalog_close(&catalog);
+	/* a node that is not active yet gets the rows of its sponsor */
+	if (!exclude && kept != NIL && rp_publish_is_on() &&
+		rp_node_status(rp_node_current()) == RP_NODE_ACTIVE)
+		rp_included_rows_check(rp_node_current(), kept);
 	return changed;
 }
 

@@ -542,7 +542,7 @@ sub repair
 	$g->sql($_, $for_all->(q{replp2p.exclude_table('%s')})) foreach 'a', 'b';
 	$x->write(\@cells);
 	$x->run(['b'], 2, [ $x->rival_cells_take(tables_of(@cells)) ]);
-	$g->sql($_, $for_all->(q{replp2p.include_table('%s')})) foreach 'a', 'b';
+	$g->ddl_alone($_, $for_all->(q{replp2p.include_table('%s')})) foreach 'a', 'b';
 	$g->sql('a', join '', map { $_->commands('on_node') } @placed);
 	$x->settle;
 	my $client = $x->start('b', $for_all->(q{count(*) FROM replp2p.repair('%s', 'a', dry_run => false)}));

@@ -36,6 +36,7 @@
 #include "schema/late_rows/proofs.h"
 #include "schema/late_rows/rewrite.h"
 #include "schema/late_rows/unseen_rows.h"
+#include "schema/send/key_types.h"
 #include "schema/send/refusals.h"
 #include "schema/stored_settings.h"
 #include "tables/excluded.h"
@@ -131,6 +132,8 @@ rp_refuse_command(const Node *statement, const RpTouched *touched, CommandId bef
 		likeness_check((const CreateStmt *) statement);
 	unfinished_check(statement, touched);
 	constraints_check(statement, touched, before);
+	if (IsA(statement, AlterTableStmt) || brings_columns(statement))
+		rp_key_types_refuse(touched->relations, before);
 	foreach(cell, touched->created)
 		hash_check(lfirst(cell));
 	foreach(cell, touched->relations)
