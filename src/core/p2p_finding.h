@@ -120,7 +120,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_COMMAND_SKIPPED = 122,
 	P2P_FOUND_TABLES_CLOSED = 123, /* a: closing node; 1: microseconds, 2: tables */
 	P2P_FOUND_SCHEMA_DIFFERS = 85, /* a: member, b: the first object; 1: objects */
-	P2P_FOUND_CRON_JOBS = 100,
+	P2P_FOUND_CRON_JOBS = 100,     /* only nodes of 0.2.0 report it */
 	P2P_FOUND_DUMP_SETTINGS = 101, /* a: hash of the tables; 1: tables */
 	P2P_FOUND_NO_LEADER = 102,
 	P2P_FOUND_OPEN_COMMITS = 103,

@@ -15,6 +15,7 @@
 #include "postgres.h"
 
 #include "capture/value_sender.h"
+#include "guard/cron.h"
 #include "guard/reads.h"
 #include "link/libpq_server.h" /* before PostgreSQL's auth.h */
 
@@ -570,6 +571,8 @@ subjects_xact_event(XactEvent event)
 static void
 xact_event(XactEvent event, void *arg)
 {
+	if (event == XACT_EVENT_PRE_COMMIT && IsBackgroundWorker)
+		rp_cron_pre_commit();
 	if ((event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_COMMIT) && rp_fast_path_commits())
 	{
 		/* it forgets what query_starts_fast() has noted */

@@ -5,7 +5,6 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
-#include "commands/extension.h"
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 
@@ -23,7 +22,6 @@
 #include "schema/turn/turn_owner.h"
 #include "support/error_text.h"
 #include "support/settings.h"
-#include "tables/tables.h"
 
 /* Displaced rows are counted up to this number. */
 #define MAX_COUNTED "10000"
@@ -117,9 +115,6 @@ rp_check_tables(RpHealthRun *run)
 			  NAMES("SELECT DISTINCT table_name AS name FROM replp2p.restored_settings"));
 	if (skipped > 0)
 		rp_found(run, P2P_FOUND_UNREPLICATED, (RpFacts) {.number1 = skipped});
-	if (rp_table_is_replicated(rp_table_of("cron", "job")) &&
-		OidIsValid(get_extension_oid("pg_cron", true)))
-		rp_found(run, P2P_FOUND_CRON_JOBS, (RpFacts) {0});
 }
 
 /* Which triggers have failed for rows of other nodes, since stat_reset()? */

@@ -31,6 +31,7 @@
 #include "utils/snapmgr.h"
 
 #include "feeds/worker.h"
+#include "guard/cron.h"
 #include "health/check_password.h"
 #include "health/check_profile.h"
 #include "health/check_schemas.h"
@@ -181,6 +182,7 @@ watch_run(Watch *watch)
 	(void) rp_ids_step(node); /* clients can wait for it, and the checks can take long */
 	rp_auto_rejoin_start(node);
 	rp_restored_upkeep(node);
+	rp_cron_upkeep();
 	rp_restore_follow_leader(node, true);
 	commits_note(watch);
 	LWLockAcquire(&node->health->lock, LW_EXCLUSIVE);

@@ -68,7 +68,6 @@ static RpShutdownEntry *entry_get(void);
 static bool termination_defer(void);
 static bool termination_note(void);
 static void shutdown_announce(void);
-static bool postmaster_is_stopping(void);
 static bool any_client(void);
 static bool node_hand_over(RpNode *node, bool has_clients);
 static bool turn_is_awaited(RpNode *node);
@@ -174,7 +173,7 @@ rp_shutdown_watch(void)
 	bool has_clients;
 	bool waits = false;
 
-	if (!rp_shutdown_has_begun() && !is_fast && !postmaster_is_stopping())
+	if (!rp_shutdown_has_begun() && !is_fast && !rp_postmaster_is_stopping())
 		return now_us + BEGIN_LOOK_US;
 	if (!rp_shutdown_has_begun())
 		shutdown_announce();
@@ -213,9 +212,8 @@ shutdown_announce(void)
 	}
 }
 
-/* Return whether postmaster.pid says that the server shuts down. */
-static bool
-postmaster_is_stopping(void)
+bool
+rp_postmaster_is_stopping(void)
 {
 	FILE *file = AllocateFile("postmaster.pid", "r");
 	char line[MAXPGPATH + 2];

@@ -46,5 +46,7 @@ void rp_shutdown_watch_begin(void);
 int64 rp_shutdown_watch(void);
 /* End the processes that wait for the launcher. It calls this after it has cleared its pid. */
 void rp_shutdown_release(void);
+/* Return whether postmaster.pid says that the server shuts down. */
+bool rp_postmaster_is_stopping(void);
 
 #endif /* RP_NODE_LIFECYCLE_SHUTDOWN_H */
