@@ -60,15 +60,11 @@ static void
 before_update(void *arg, TupleTableSlot *row)
 {
 	RpRowTarget *target = arg;
-	const ResultRelInfo *table = target->result;
 
 	rp_row_check(target, row);
 	if (!OidIsValid(target->rel->rd_rel->reltoastrelid))
 		return;
-	rp_update_size_check(target,
-						 table->ri_onConflict != NULL ? table->ri_onConflict->oc_Existing
-													  : table->ri_oldTupleSlot,
-						 row);
+	rp_update_size_check(target, rp_check_options_old_row(target->result), row);
 	rp_unchanged_values_note(target->rel, row);
 }
 

@@ -162,7 +162,7 @@ rp_update_size_check(RpRowTarget *target, TupleTableSlot *old_row, const TupleTa
 	Relation rel = target->rel;
 
 	/* the server reads all values of the old row anyway */
-	if (rel->rd_rel->relreplident != REPLICA_IDENTITY_FULL || TupIsNull(old_row))
+	if (rel->rd_rel->relreplident != REPLICA_IDENTITY_FULL || old_row == NULL)
 		return;
 	slot_getallattrs(old_row);
 	if (row_size(&all, old_row, size_bound) + row_size(&all, row, size_bound) > P2P_BATCH_MAX_ROW &&
