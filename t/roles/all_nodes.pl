@@ -45,7 +45,8 @@ cases([qw(a b)], { schema => 'CREATE ROLE ann LOGIN; CREATE ROLE staff ROLE ann'
 		$g->ddl('GRANT CONNECT ON DATABASE postgres TO ann; ALTER DATABASE postgres OWNER TO staff');
 		like(said($g, 'a', 'template1', $_), $REFUSED, "refused: $_") foreach 'DROP OWNED BY ann', 'REASSIGN OWNED BY staff TO ann';
 		$g->ddl('DROP OWNED BY ann; REASSIGN OWNED BY staff TO postgres');
-		is(said($g, 'a', 'template1', 'DROP OWNED BY ann; REASSIGN OWNED BY staff TO ann'), '', 'but not after they have run on the node');
+		is($g->sql('b', q{SELECT datdba FROM pg_database WHERE datname = 'postgres'}), 10, 'there they are replicated');
+		is(said($g, 'a', 'template1', 'DROP OWNED BY ann; REASSIGN OWNED BY staff TO ann'), '', 'and then they are allowed elsewhere');
 		$g->node('a')->restart;
 		like(said($g, 'a', 'template1', 'ALTER ROLE ann NOLOGIN'), $REFUSED, 'also directly after a start');
 		is(can_login($g), 'tt', 'nothing is changed');

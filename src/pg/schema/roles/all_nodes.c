@@ -29,7 +29,6 @@
 #include "membership/adopted_roles.h"
 #include "node/local_node.h"
 #include "node/status/faults.h"
-#include "query/catalog.h"
 #include "schema/command.h"
 #include "schema/roles/all_nodes.h"
 #include "schema/roles/named_roles.h"
@@ -150,32 +149,13 @@ node_databases(void)
 	return databases;
 }
 
-/* Return whether REASSIGN OWNED changes the owner of a database, or DROP OWNED its privileges. */
-static bool
-owned_include(Node *statement, Oid database)
-{
-	RpArg args[] = {rp_arg_oid(database), rp_arg_oid(InvalidOid),
-					rp_arg_text(IsA(statement, DropOwnedStmt) ? "a" : "o")};
-	ListCell *cell;
-
-	foreach(cell, rp_command_changed_roles(statement))
-	{
-		args[1] = rp_arg_oid(lfirst_oid(cell));
-		if (rp_catalog_execute("SELECT FROM pg_shdepend WHERE classid = 'pg_database'::regclass"
-							   " AND objid = $1 AND refobjid = $2 AND deptype::text = $3",
-							   SPI_OK_SELECT, args, lengthof(args)) > 0)
-			return true;
-	}
-	return false;
-}
-
 /* Return the words for what a statement changes of the group of a database, or NULL. */
 static char *
 change_find(Node *statement, Oid database)
 {
 	ListCell *cell;
 
-	if (is_about_owned(statement) ? !owned_include(statement, database)
+	if (is_about_owned(statement) ? !rp_roles_owned_include(statement, database)
 								  : !rp_roles_concern_server(statement) &&
 										!rp_roles_concern_database(statement, database))
 		return NULL;

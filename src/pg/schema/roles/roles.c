@@ -207,6 +207,24 @@ rp_roles_concern_database(Node *statement, Oid database)
 	return false;
 }
 
+bool
+rp_roles_owned_include(Node *statement, Oid database)
+{
+	RpArg args[] = {rp_arg_oid(database), rp_arg_oid(InvalidOid),
+					rp_arg_text(IsA(statement, DropOwnedStmt) ? "a" : "o")};
+	ListCell *cell;
+
+	foreach(cell, rp_command_changed_roles(statement))
+	{
+		args[1] = rp_arg_oid(lfirst_oid(cell));
+		if (rp_catalog_execute("SELECT FROM pg_shdepend WHERE classid = 'pg_database'::regclass"
+							   " AND objid = $1 AND refobjid = $2 AND deptype::text = $3",
+							   SPI_OK_SELECT, args, lengthof(args)) > 0)
+			return true;
+	}
+	return false;
+}
+
 /* Note whether the command is about the database of the group, or stays on this server. */
 static void
 databases_touch(RpTouched *touched, Node *statement)

@@ -25,6 +25,9 @@ bool rp_roles_are_switched_off(const Node *statement);
 /* Return whether a command names a database, and changes what is equal on all nodes of a group. */
 bool rp_roles_concern_database(Node *statement, Oid database);
 
+/* Return whether REASSIGN OWNED changes the owner of a database, or DROP OWNED its privileges. */
+bool rp_roles_owned_include(Node *statement, Oid database);
+
 /* Return whether a client's command is for another database, or for a role of this server only. */
 bool rp_roles_are_local(Node *statement);
 

@@ -507,6 +507,9 @@ touched_begin(RpOutgoing *command)
 					 command->is_no_op || is_about_roles ? NULL : command->statement);
 	if (is_about_roles)
 		rp_roles_touch(&command->touched, command->statement, send_all);
+	/* touched.c takes each database for an object of this server */
+	if (IsA(command->statement, ReassignOwnedStmt) && rp_replicate_roles)
+		command->touched.permanent |= rp_roles_owned_include(command->statement, MyDatabaseId);
 }
 
 bool
