@@ -27,29 +27,34 @@
 /* The output functions that give equal values one text. */
 #define KNOWN_TEXTS "'{tsvectorout, ltree_out, isn_out, ean13_out}'"
 
-/* part: the types of the key columns, and all types that their values contain. */
+/*
+ * part: each type of a key column, with all types that its values contain. Many tables have few of
+ * these types.
+ */
 char *
 rp_key_types_sql(const char *condition)
 {
 	return psprintf(
-		"WITH RECURSIVE part (relation, type) AS ("
+		"WITH RECURSIVE keyed (relation, whole) AS ("
 		" SELECT indrelid, atttypid FROM pg_index JOIN pg_attribute ON attrelid = indrelid"
 		"  AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])"
-		" WHERE (indisprimary OR indisreplident) AND indimmediate AND indrelid >= 16384 AND %s"
-		" UNION SELECT relation, i.type FROM part JOIN pg_type t ON t.oid = part.type, LATERAL ("
+		" WHERE (indisprimary OR indisreplident) AND indimmediate AND indrelid >= 16384 AND %s),"
+		" part (whole, type) AS (SELECT whole, whole FROM keyed"
+		" UNION SELECT whole, i.type FROM part JOIN pg_type t ON t.oid = part.type, LATERAL ("
 		"  VALUES (typbasetype), (typelem)"
 		"  UNION ALL SELECT rngsubtype FROM pg_range WHERE t.oid IN (rngtypid, rngmultitypid)"
 		"  UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid AND attnum > 0)"
-		"  i (type) WHERE i.type <> 0)"
-		" SELECT DISTINCT coalesce(pg_partition_root(relation)::oid, relation) AS relation, type"
-		" FROM part JOIN pg_class c ON c.oid = relation JOIN pg_type t ON t.oid = type"
-		" JOIN pg_proc p ON p.oid = typoutput"
-		" WHERE relpersistence = 'p' AND relation NOT IN (TABLE replp2p.excluded_tables)"
-		" AND typelem = 0 AND proname <> ALL (" KNOWN_TEXTS ")"
+		"  i (type) WHERE i.type <> 0),"
+		" unfit AS MATERIALIZED (SELECT whole, type FROM part JOIN pg_type t ON t.oid = type"
+		" JOIN pg_proc p ON p.oid = typoutput WHERE typelem = 0 AND proname <> ALL (" KNOWN_TEXTS
+		")"
 		" AND (SELECT NOT bool_or((amname, amprocnum) IN (('btree', 4), ('hash', 2)))"
 		"  FROM pg_opclass JOIN pg_am m ON m.oid = opcmethod"
 		"  JOIN pg_amproc ON amprocfamily = opcfamily AND amproclefttype = opcintype"
-		"  WHERE opcintype = type AND opcdefault AND amname IN ('btree', 'hash'))",
+		"  WHERE opcintype = type AND opcdefault AND amname IN ('btree', 'hash')))"
+		" SELECT DISTINCT coalesce(pg_partition_root(relation)::oid, relation) AS relation, type"
+		" FROM unfit JOIN keyed USING (whole) JOIN pg_class c ON c.oid = relation"
+		" WHERE relpersistence = 'p' AND relation NOT IN (TABLE replp2p.excluded_tables)",
 		condition);
 }
 
