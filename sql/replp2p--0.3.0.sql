@@ -1442,9 +1442,10 @@ CREATE VIEW replp2p.tables AS
 					SELECT FROM types JOIN pg_catalog.pg_type t USING (oid)
 					WHERE t.typtype <> 'd' AND t.oid <> ALL ('{int2,int4,int8,numeric}'::regtype[]))
 				THEN 'a column has a merge, but another type by now, so nodes may differ: set the merge to none, and call verify()'
-				WHEN h.setting = 'custom' AND NOT EXISTS (
+				WHEN h.setting IS NOT DISTINCT FROM 'custom' AND NOT EXISTS (
 					SELECT FROM pg_catalog.pg_proc p
-					WHERE p.proargtypes[0] IN (SELECT k.reltype FROM pg_catalog.pg_class k WHERE k.oid = ANY (
+					WHERE p.proname = (parse_ident(h.function_name, false))[2]::name
+					  AND p.proargtypes[0] IN (SELECT k.reltype FROM pg_catalog.pg_class k WHERE k.oid = ANY (
 							c.oid || ARRAY(SELECT relid::oid FROM pg_catalog.pg_partition_ancestors(c.oid))))
 					  AND format('%s.%I', p.pronamespace::regnamespace, p.proname) = h.function_name)
 				THEN format('a conflict would stop replication: create function %s, or set another handler', h.function_name)

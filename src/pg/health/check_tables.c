@@ -21,6 +21,7 @@
 #include "schema/send/merge_limits.h"
 #include "schema/turn/turn_owner.h"
 #include "support/error_text.h"
+#include "support/pinned_settings.h"
 #include "support/settings.h"
 
 /* Displaced rows are counted up to this number. */
@@ -52,6 +53,7 @@ find_some(RpHealthRun *run, P2pFindingCode code, const char *query)
 	int64 n;
 
 	rp_catalog_open(&catalog);
+	rp_setting_override("jit", "off"); /* a recursive query only looks expensive */
 	rp_catalog_run(query, SPI_OK_SELECT, NULL, 0);
 	n = DatumGetInt64(rp_column(0, 1));
 	if (n > 0)

@@ -23,6 +23,7 @@
 #include "query/catalog.h"
 #include "schema/late_rows/columns.h"
 #include "schema/send/key_types.h"
+#include "support/pinned_settings.h"
 
 /* The output functions that give equal values one text. */
 #define KNOWN_TEXTS "'{tsvectorout, ltree_out, isn_out, ean13_out}'"
@@ -73,6 +74,7 @@ rp_key_types_refuse(const List *relations, CommandId before)
 								CurrentMemoryContext);
 	tables.value = makeArrayResult(oids, CurrentMemoryContext);
 	rp_catalog_open(&catalog);
+	rp_setting_override("jit", "off"); /* a recursive query only looks expensive */
 	n = rp_catalog_run(rp_key_types_sql("indrelid = ANY ($1)"), SPI_OK_SELECT, &tables, 1);
 	present = rp_column_oids(n, CurrentMemoryContext);
 	if (present != NIL)

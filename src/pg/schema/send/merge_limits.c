@@ -23,6 +23,7 @@
 #include "query/catalog.h"
 #include "schema/late_rows/columns.h"
 #include "schema/send/merge_limits.h"
+#include "support/pinned_settings.h"
 
 /* A merged column, and a constraint that limits it. */
 typedef struct Pair
@@ -73,6 +74,7 @@ rp_merge_limits_refuse(CommandId before)
 	uint64 nformer = 0;
 
 	rp_catalog_open(&catalog);
+	rp_setting_override("jit", "off"); /* a recursive query only looks expensive */
 	npresent = rp_catalog_run(rp_merge_limits_sql, SPI_OK_SELECT, NULL, 0);
 	present = limits_copy(npresent);
 	if (npresent > 0)
