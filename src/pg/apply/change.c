@@ -112,7 +112,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 		return;
 	}
 	/* the apply worker needs the key to certify the change (parallel.c) */
-	if (txn->is_parallel && map->has_key)
+	if (!rp_apply_may(txn)->has_worker_state && map->has_key)
 		txn->key_hash = rp_key_hash(map, new_values ? open->incoming : open->old);
 	if (map->has_dropped && (tag == P2P_TAG_INSERT || tag == P2P_TAG_UPDATE))
 		rp_lost_row_if_narrowed(txn, open, tag, old_values, moved.new_values);
@@ -248,7 +248,7 @@ references_prepare(RpApplyTransaction *txn, RpOpenRelation *open, bool is_in_pla
 	if (is_in_place && map->has_key && map->key_was_sent && !map->by_former_key && !map->converts &&
 		txn->node->status == RP_NODE_ACTIVE && rp_table_aside(map->relid) == RP_NOT_ASIDE)
 		return open->references = values;
-	if (txn->is_parallel)
+	if (!rp_apply_may(txn)->has_worker_state)
 		rp_apply_require_alone(txn);
 	return rp_references_resolve(txn->node, txn->slot_version.slot, map, values);
 }
@@ -398,14 +398,14 @@ rp_apply_relation_of(RpApplyTransaction *txn, RpRelationMap *map)
 		open = lfirst(cell);
 		if (open->map != map)
 			continue;
-		open->never_wait = txn->commit_group != NULL || txn->early;
+		open->never_wait = !rp_apply_may(txn)->waits_for_rows;
 		return open;
 	}
 	old = MemoryContextSwitchTo(TopTransactionContext);
 	open = rp_relation_take(map);
 	txn->opened = lappend(txn->opened, open);
 	MemoryContextSwitchTo(old);
-	open->never_wait = txn->commit_group != NULL || txn->early;
+	open->never_wait = !rp_apply_may(txn)->waits_for_rows;
 	return open;
 }
 

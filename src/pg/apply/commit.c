@@ -91,6 +91,7 @@
 #include "apply/truncate.h"
 #include "conflict/key_set.h"
 #include "conflict/unique.h"
+#include "conflict/writing.h"
 #include "membership/applied_vector.h"
 #include "membership/origins.h"
 #include "node/progress/acks.h"
@@ -98,7 +99,6 @@
 #include "node/progress/progress.h"
 #include "node/subjects/ended.h"
 #include "node/workers/worker.h"
-#include "rows/deferred.h"
 #include "rows/triggers.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
@@ -188,10 +188,32 @@ origin_use(const RpCommit *commit, const P2pBegin *begin)
 	RpNode *node = rp_this_node();
 
 	/* only one process at a time can hold a replication origin; see rp_commit_finish() */
-	if (commit->txn.is_parallel)
+	if (!rp_apply_may(&commit->txn)->has_worker_state)
 		rp_apply_origin_set_for_rows(node, commit->origin->slot, begin->stamp);
 	else
 		rp_apply_origin_set(node, commit->origin->slot, begin->seq, begin->stamp);
+}
+
+/* After a failure, apply goes row by row, so that an error shows which change has caused it. */
+static RpApplyMode
+mode_choose(const RpCommit *commit, const P2pBegin *first)
+{
+	const RpApplyOrigin *origin = commit->origin;
+	bool is_careful = origin->retry.delay_ms != 0 || first->seq <= origin->careful_until;
+
+	Assert(!(commit->grouped && commit->early));
+	if (!rp_worker_is(RP_WORKER_APPLY))
+	{
+		Assert(!is_careful);
+		if (commit->grouped)
+			return RP_APPLY_PARALLEL;
+		return commit->early ? RP_APPLY_LARGE_EARLY : RP_APPLY_LARGE;
+	}
+	if (commit->grouped)
+		return is_careful ? RP_APPLY_GROUPED_CAREFUL : RP_APPLY_GROUPED;
+	if (commit->early)
+		return is_careful ? RP_APPLY_EARLY_CAREFUL : RP_APPLY_EARLY;
+	return is_careful ? RP_APPLY_CAREFUL : RP_APPLY_ALONE;
 }
 
 void
@@ -208,20 +230,18 @@ rp_commit_start(RpCommit *commit, const P2pBegin *first)
 	commit->txn = (RpApplyTransaction) {
 		.node = node,
 		.change_context = change_context,
-		/* after a failure, go row by row, so that an error shows which change has caused it */
-		.careful = origin->retry.delay_ms != 0 || first->seq <= origin->careful_until,
+		.mode = mode_choose(commit, first),
 		.commit_group = commit->grouped ? &commit->note : NULL,
-		.is_parallel = !rp_worker_is(RP_WORKER_APPLY),
 	};
-	commit->txn.notes_new_keys = !commit->txn.careful && first->seq > origin->met_delete_until;
+	commit->txn.notes_new_keys =
+		rp_apply_may(&commit->txn)->takes_shortcuts && first->seq > origin->met_delete_until;
 	commit->began_us = rp_monotonic_us();
 	timeouts_set(commit);
-	if (!commit->txn.is_parallel)
+	if (rp_apply_may(&commit->txn)->has_worker_state)
 		rp_origin_require(node, origin->slot);
-	StartTransactionCommand();
+	rp_writing_begin();
 	origin_use(commit, first);
 	commit->note.xid = GetTopTransactionId();
-	PushActiveSnapshot(GetTransactionSnapshot());
 }
 
 /* Return whether no recent failure keeps transaction seq of an origin out of commit groups. */
@@ -383,7 +403,8 @@ subtransaction_begin(RpCommit *commit)
 static bool
 may_wait_for_tables(const RpApplyTransaction *txn)
 {
-	return !txn->early && (txn->commit_group == NULL || txn->commit_group->n <= 1);
+	return !rp_apply_may(txn)->awaits_parts &&
+		   (txn->commit_group == NULL || txn->commit_group->n <= 1);
 }
 
 /*
@@ -405,7 +426,7 @@ void
 rp_commit_read_ahead(RpCommit *commit, uint64 change)
 {
 	/* in a retry, each error must belong to the current change */
-	if (commit->txn.careful)
+	if (!rp_apply_may(&commit->txn)->takes_shortcuts)
 		return;
 	commit->reads_ahead = true;
 	rp_read_ahead(rp_this_node(), commit->origin->slot, commit->seq, change);
@@ -423,7 +444,7 @@ rp_commit_change_done(RpCommit *commit)
 		return;
 	if (!PostmasterIsAlive())
 		proc_exit(1);
-	if (txn->early)
+	if (rp_apply_may(txn)->awaits_parts)
 		rp_early_check(txn, commit->stream);
 }
 
@@ -483,7 +504,7 @@ items_apply(RpCommit *commit)
 		txn->schema_changed = false;
 		rp_commit_change_done(commit);
 	}
-	txn->early = false;
+	txn->mode = rp_apply_may(txn)->when_complete;
 	if (txn->is_migration)
 		rp_lost_rows_after_drops(txn);
 }
@@ -507,9 +528,9 @@ rp_commit_finish(RpCommit *commit)
 	RpApplyTransaction *txn = &commit->txn;
 	const RpCommitPart *named = &commit->parts[0];
 
-	Assert(!txn->early && !txn->storing_run && txn->opened == NIL);
+	Assert(!rp_apply_may(txn)->awaits_parts && !txn->storing_run && txn->opened == NIL);
 	rp_apply_origin_set(rp_this_node(), named->origin->slot, named->seq, named->stamp);
-	if (txn->is_parallel)
+	if (!rp_apply_may(txn)->has_worker_state)
 		rp_keyindex_abort(); /* the apply worker keeps the tombstones */
 	if (commit->nparts > 1)
 		vector_store(commit);
@@ -521,7 +542,7 @@ rp_commit_finish(RpCommit *commit)
 		rp_commit_group_note_write(&commit->note);
 		RP_CRASH_POINT("apply_group_before_commit");
 	}
-	else if (!txn->is_parallel)
+	else if (rp_apply_may(txn)->has_worker_state)
 		rp_failure_end(txn);
 	PopActiveSnapshot();
 	RP_CRASH_POINT("apply_before_commit");
@@ -545,7 +566,8 @@ part_publish(const RpCommit *commit, const RpCommitPart *part)
 	RpOriginProgress *progress = &node->progress->origins[part->origin->slot];
 	RpOriginStatus *applying = &node->applying->origins[part->origin->slot];
 
-	Assert(commit->txn.is_parallel || part->seq == part->origin->applied_seq + part->transactions);
+	Assert(!rp_apply_may(&commit->txn)->has_worker_state ||
+		   part->seq == part->origin->applied_seq + part->transactions);
 	part->origin->applied_seq = progress->applied_seq = part->seq;
 	progress->applied_stamp = part->stamp;
 	applying->transactions_applied += part->transactions;
@@ -571,7 +593,7 @@ progress_publish(const RpCommit *commit)
 		part_publish(commit, &commit->parts[i]);
 	captured = node->progress->origins[named->origin->slot].captured_seq >= named->seq;
 	applying->commits_applied++;
-	applying->parallel_commits += commit->txn.is_parallel;
+	applying->parallel_commits += !rp_apply_may(&commit->txn)->has_worker_state;
 	rp_progress_write_end(node);
 	LWLockRelease(&node->applying->lock);
 	ConditionVariableBroadcast(&node->progress->applied_cv);
@@ -672,17 +694,9 @@ rp_commit_abort(void)
 	current = NULL;
 	rp_applying->change = 0;
 	rp_waits_limit(0, 0);
-	/* before the abort, which could record the seq as the origin's progress */
-	rp_apply_origin_forget();
-	AbortOutOfAnyTransaction();
-	rp_keyindex_abort();
-	rp_keysets_abort();
-	rp_new_keys_abort();
+	rp_writing_abort();
 	rp_run_abort();
 	rp_keyless_abort();
-	rp_deferred_abort();
-	rp_triggers_abort();
-	rp_relations_abort();
 	if (change_context != NULL)
 		MemoryContextReset(change_context);
 }

@@ -407,7 +407,8 @@ change_write(Writing *w, RpSetChange *change)
 static bool
 is_written_last(const Writing *w, const RpSetChange *change)
 {
-	return w->commit->txn.is_parallel && change->is_postponed && !change->is_superseded;
+	return !rp_apply_may(&w->commit->txn)->has_worker_state && change->is_postponed &&
+		   !change->is_superseded;
 }
 
 /* Write the postponed changes of all transactions, or all other changes. */
@@ -472,7 +473,7 @@ rp_commit_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpCommitGr
 	rp_commit_start(commit, &first->begin);
 	tables_lock(set, w.maps);
 	pass_write(&w, false);
-	if (commit->txn.is_parallel)
+	if (!rp_apply_may(&commit->txn)->has_worker_state)
 	{
 		pass_write(&w, true);
 		order_check(&w);

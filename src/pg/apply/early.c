@@ -85,10 +85,10 @@ static const char *attempt_end_reason(RpApplyTransaction *txn);
 void
 rp_early_begin(RpApplyTransaction *txn)
 {
+	Assert(rp_apply_may(txn)->awaits_parts);
 	rp_apply_origins[txn->slot_version.slot].begun_early = txn->slot_version.seq;
 	begun_us = rp_monotonic_us();
 	begun_generation = txn->node->loaded_generation;
-	txn->early = true;
 }
 
 void
@@ -97,9 +97,11 @@ rp_early_check(RpApplyTransaction *txn, RpStream *stream)
 	const char *why;
 
 	Assert(rp_apply_origins[txn->slot_version.slot].begun_early == txn->slot_version.seq);
-	txn->early = !rp_stream_has(stream, txn->slot_version.seq - 1, 1);
-	if (!txn->early)
+	if (rp_stream_has(stream, txn->slot_version.seq - 1, 1))
+	{
+		txn->mode = rp_apply_may(txn)->when_complete;
 		return;
+	}
 	why = attempt_end_reason(txn);
 	if (why != NULL)
 		attempt_end(why);

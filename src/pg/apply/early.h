@@ -11,12 +11,12 @@
 #include "rows/transaction.h"
 
 /*
- * Mark txn as begun early, that is, before all its parts have arrived. A worker begins each
+ * Note that txn is begun early, that is, before all its parts have arrived. A worker begins each
  * transaction early at most once.
  */
 void rp_early_begin(RpApplyTransaction *txn);
 /*
- * Clear txn->early if all parts of the transaction have arrived. Otherwise raise an ERROR if the
+ * End the early mode if all parts of the transaction have arrived. Otherwise raise an ERROR if the
  * transaction must be rolled back for now, for example because a client waits for one of its locks.
  * early.c lists the reasons.
  */

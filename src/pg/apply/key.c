@@ -79,8 +79,9 @@
 #include "versions/row_version.h"
 #include "versions/step.h"
 
-static bool row_decides(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
-						TupleTableSlot *key);
+static bool may_take_all_steps(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
+							   TupleTableSlot *key, bool is_plain);
+static bool is_complete(const RpOpenRelation *open, P2pOp op);
 static void references_read(RpApplyTransaction *txn, RpOpenRelation *open);
 static bool key_has_row(RpOpenRelation *open, TupleTableSlot *key);
 static bool key_is_plain(RpOpenRelation *open, TupleTableSlot *key);
@@ -119,13 +120,7 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 	txn->step = op == P2P_OP_DELETE ? rp_step_removing(txn->item) : rp_step_storing(txn->item);
 	if (is_plain && base == NULL && change_optimistic(txn, open, op, key))
 		return;
-	/*
-	 * Mostly, only the optimistic way is right for a parallel worker, which knows no tombstones. So
-	 * it is for an update that stands for skipped ones. An early attempt cannot use key sets or
-	 * displaced rows. The error makes the caller retry in another way.
-	 */
-	if ((txn->is_parallel && !row_decides(txn, open, op, key)) || txn->supersedes ||
-		(txn->early && !is_plain))
+	if (!may_take_all_steps(txn, open, op, key, is_plain))
 		rp_apply_require_alone(txn);
 	if (op == P2P_OP_UPDATE && open->references != NULL)
 		references_read(txn, open);
@@ -159,19 +154,31 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 		rp_unverified_add(open->map->relid);
 }
 
-/*
- * Return whether a parallel worker may resolve a conflict. It needs no tombstone for that if the
- * change meets a row, which is then locked. A commit group is cheap to repeat, so only the worker
- * of a large transaction does this.
- */
+/* Return whether a change may go beyond the optimistic way, in the mode of its transaction. */
 static bool
-row_decides(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key)
+may_take_all_steps(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
+				   TupleTableSlot *key, bool is_plain)
 {
-	bool is_complete =
-		op == P2P_OP_DELETE || (op == P2P_OP_UPDATE && open->references == NULL &&
-								memchr(open->unavailable, true, open->map->natts) == NULL);
+	const RpApplyRules *may = rp_apply_may(txn);
 
-	return txn->is_large && is_complete && rp_row_find(open, key, open->local);
+	/* the skipped updates could have had conflicts of their own */
+	if (txn->supersedes)
+		return false;
+	/* key sets and displaced rows need the whole transaction */
+	if (may->awaits_parts && !is_plain)
+		return false;
+	if (may->has_worker_state)
+		return true;
+	/* a change that meets a row, which is then locked, needs no tombstone */
+	return may->resolves_by_row && is_complete(open, op) && rp_row_find(open, key, open->local);
+}
+
+/* Return whether a change is a delete, or an update that has all its values. */
+static bool
+is_complete(const RpOpenRelation *open, P2pOp op)
+{
+	return op == P2P_OP_DELETE || (op == P2P_OP_UPDATE && open->references == NULL &&
+								   memchr(open->unavailable, true, open->map->natts) == NULL);
 }
 
 /* Complete open->incoming with the values to which the update refers. */
@@ -221,7 +228,7 @@ change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 	RpLookup lookup;
 
 	/* the last attempt has failed, so take all the steps */
-	if (txn->careful)
+	if (!rp_apply_may(txn)->takes_shortcuts)
 		return false;
 	if (op == P2P_OP_INSERT && insert_is_promising(open))
 		lookup = RP_LOOKUP_NOTHING;
@@ -232,7 +239,7 @@ change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 		return false;
 	here.row_exists = lookup == RP_LOOKUP_ROW;
 	/* a parallel worker does not know whether a column of that row is a counter */
-	if (txn->is_parallel && here.row_exists &&
+	if (!rp_apply_may(txn)->has_worker_state && here.row_exists &&
 		(op == P2P_OP_INSERT || (op == P2P_OP_UPDATE && old_row_differs(open, open->local))))
 		return false;
 	if (here.row_exists)

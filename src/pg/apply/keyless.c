@@ -218,7 +218,7 @@ row_choose(Table *table, RpOpenRelation *open)
 	ItemPointerData tid;
 	bool found;
 
-	if (query->txn->early)
+	if (rp_apply_may(query->txn)->awaits_parts)
 		rp_apply_require_alone(query->txn); /* a lookup may read the rest of it */
 	query->hash = rp_row_values_hash(open->map, open->old);
 	found = !table->exact && row_choose_usual(table, open);

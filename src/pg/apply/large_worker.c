@@ -138,7 +138,7 @@ changes_write(void)
 		else
 			rp_stream_fail_incomplete(commit.stream);
 	}
-	commit.txn.early = false;
+	commit.txn.mode = rp_apply_may(&commit.txn)->when_complete;
 }
 
 /* Wait until capture has read the local deletes that could concern our inserts. */
@@ -171,7 +171,6 @@ transaction_write(RpApplyOrigin *origin)
 		rp_commit_group_give_up("the change log was opened again");
 	commit.early = !rp_stream_has(commit.stream, begin.seq - 1, 1);
 	rp_commit_start(&commit, &begin);
-	commit.txn.is_large = true;
 	rp_commit_enter(&commit, origin, &begin, transaction->deps);
 	FileSetInit(&task->files);
 	has_files = true;
@@ -224,7 +223,7 @@ large_apply(RpMailbox *mailbox)
 	rp_apply_origins[slot].slot = slot;
 	if (streams[slot] == NULL)
 		streams[slot] = rp_stream_create(rp_this_node(), slot);
-	commit.txn.early = false;
+	commit.txn.mode = RP_APPLY_LARGE;
 	PG_TRY();
 	{
 		transaction_write(&rp_apply_origins[slot]);
@@ -236,8 +235,8 @@ large_apply(RpMailbox *mailbox)
 	PG_FINALLY();
 	{
 		/* the apply worker can go on with what rp_apply_require_alone() has refused */
-		task->has_given_way =
-			commit.txn.early && geterrcode() != ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE;
+		task->has_given_way = rp_apply_may(&commit.txn)->awaits_parts &&
+							  geterrcode() != ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE;
 		files_delete(0, (Datum) 0);
 		rp_stream_reset(streams[slot]);
 	}

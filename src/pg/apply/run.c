@@ -105,14 +105,15 @@ rp_run_take(RpApplyTransaction *txn, RpOpenRelation *open)
 static bool
 row_fits_run(RpApplyTransaction *txn, RpOpenRelation *open)
 {
+	const RpApplyRules *may = rp_apply_may(txn);
 	RpSlotVersion tombstone;
 	Oid relid = open->map->relid;
 
-	return !txn->careful &&
-		   (txn->is_parallel ? open->only_stores : open->plain && open->key_alone) &&
+	return may->takes_shortcuts &&
+		   (may->has_worker_state ? open->plain && open->key_alone : open->only_stores) &&
 		   open->map->insert_lookups == 0 && !rp_displaced_may_be_in_table(relid) &&
 		   rp_handlers_of(relid) == NULL &&
-		   (txn->is_parallel || /* the apply worker looks for its tombstones */
+		   (!may->has_worker_state || /* the apply worker looks for its tombstones */
 			!rp_keyindex_tombstone(relid, rp_key_hash(open->map, open->incoming), &tombstone));
 }
 
@@ -191,7 +192,7 @@ run_store(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset **met)
 	table_multi_insert(open->rel, open->run, run.n, cid, 0, NULL);
 	for (int index = 0; index < open->result->ri_NumIndices; index++)
 		index_fill(open, index, met);
-	if (*met != NULL && txn->is_parallel)
+	if (*met != NULL && !rp_apply_may(txn)->has_worker_state)
 		rp_apply_require_alone(txn);
 	CommandCounterIncrement();
 	while ((row = bms_next_member(*met, row)) >= 0)

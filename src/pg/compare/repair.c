@@ -64,6 +64,7 @@
 #include "compare/displaced_copy.h"
 #include "compare/rows.h"
 #include "conflict/displaced.h"
+#include "conflict/writing.h"
 #include "node/lifecycle/at_commit.h"
 #include "node/progress/applied.h"
 #include "node/progress/progress.h"
@@ -130,8 +131,7 @@ typedef struct Repair
 static void
 transaction_begin(Repair *repair)
 {
-	StartTransactionCommand();
-	PushActiveSnapshot(GetTransactionSnapshot());
+	rp_writing_begin();
 	MemoryContextSwitchTo(repair->pass);
 }
 
@@ -147,10 +147,7 @@ transaction_end(Repair *repair)
 static void
 transaction_abort(Repair *repair)
 {
-	replorigin_session_origin = InvalidRepOriginId;
-	AbortOutOfAnyTransaction();
-	rp_deferred_abort();
-	rp_triggers_abort();
+	rp_writing_abort();
 	MemoryContextSwitchTo(repair->pass);
 }
 

@@ -52,11 +52,11 @@
 #include "conflict/key_set.h"
 #include "conflict/unique.h"
 #include "conflict/unverified.h"
+#include "conflict/writing.h"
 #include "membership/origins.h"
 #include "node/progress/progress.h"
 #include "node/workers/worker.h"
 #include "rights/owner.h"
-#include "rows/deferred.h"
 #include "rows/key_hash.h"
 #include "rows/keys.h"
 #include "rows/row.h"
@@ -337,7 +337,7 @@ table_walk(Oid relid, bool *is_complete)
 static bool
 walk_continue(Walk *walk)
 {
-	RpApplyTransaction txn = {.node = rp_this_node(), .no_wait = true, .complete = true};
+	RpApplyTransaction txn = {.node = rp_this_node(), .mode = RP_APPLY_RETURNING, .complete = true};
 	RpOpenRelation *open;
 	bool has_more;
 
@@ -452,7 +452,7 @@ row_return(Walk *walk)
 {
 	RpNode *node = rp_this_node();
 	RpDisplacedRow *row = &walk->last;
-	RpApplyTransaction txn = {.node = node, .no_wait = true, .complete = true};
+	RpApplyTransaction txn = {.node = node, .mode = RP_APPLY_RETURNING, .complete = true};
 	RepOriginId origin;
 	RpOpenRelation *open;
 
@@ -613,8 +613,7 @@ others_publish(void)
 static void
 transaction_begin(RpApplyTransaction *txn)
 {
-	StartTransactionCommand();
-	PushActiveSnapshot(GetTransactionSnapshot());
+	rp_writing_begin();
 	before.changed = false;
 	txn->change_context = AllocSetContextCreate(TopTransactionContext, "replp2p displaced row",
 												ALLOCSET_DEFAULT_SIZES);
@@ -670,9 +669,5 @@ follow_failed(MemoryContext context)
 		EmitErrorReport();
 	}
 	FlushErrorState();
-	/* before the abort, which could record the seq as the origin's progress */
-	rp_apply_origin_forget();
-	AbortOutOfAnyTransaction();
-	rp_deferred_abort();
-	rp_triggers_abort();
+	rp_writing_abort();
 }

@@ -197,7 +197,7 @@ conflict_insert(RpApplyTransaction *txn, const RpConflictRecord *record)
 	rp_conflict_count(txn->node, record->open->map->relid, type);
 	txn->conflicts++;
 	/* the apply worker must not meet rows of the history that a parallel worker has locked */
-	if (!txn->is_parallel && !record->is_truncated &&
+	if (rp_apply_may(txn)->has_worker_state && !record->is_truncated &&
 		++unpruned > rp_conflict_history_rows / PRUNE_FRACTION)
 		history_prune();
 }

@@ -42,12 +42,12 @@ typedef enum Look
 static bool is_constraint(const RpApplyTransaction *txn, RpOpenRelation *open, int i);
 static bool index_values(RpOpenRelation *open, int i, TupleTableSlot *row, Datum *values,
 						 bool *isnull);
-static Look index_look(RpApplyTransaction *txn, RpOpenRelation *open, int i, const Datum *values,
-					   const bool *isnull, ItemPointer self, List **rows);
+static Look index_look(RpOpenRelation *open, int i, const Datum *values, const bool *isnull,
+					   ItemPointer self, bool no_wait, List **rows);
 static void scan_keys(Relation index, const IndexInfo *info, const Datum *values,
 					  const bool *isnull, ScanKey keys);
 static bool row_agrees(RpOpenRelation *open, int i, const Datum *values, TupleTableSlot *row);
-static Look rows_lock(RpApplyTransaction *txn, RpOpenRelation *open, List *rows);
+static Look rows_lock(RpOpenRelation *open, List *rows, bool no_wait);
 static void rows_drop(List *rows);
 static List *known_remove(List *rows, const List *neighbours);
 static TupleTableSlot *slot_make(RpOpenRelation *open);
@@ -56,8 +56,10 @@ static RpSlotVersion tracked_row_version(RpNode *node, RpOpenRelation *open, Tup
 
 bool
 rp_neighbours_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
-				   ItemPointer self, bool lock, List **neighbours)
+				   ItemPointer self, int how, List **neighbours)
 {
+	bool no_wait = (how & RP_NEIGHBOURS_NO_WAIT) != 0;
+
 	*neighbours = NIL;
 	for (int i = 0; i < open->result->ri_NumIndices; i++)
 	{
@@ -73,9 +75,9 @@ rp_neighbours_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot
 		{
 			CHECK_FOR_INTERRUPTS();
 			rows = NIL;
-			look = index_look(txn, open, i, values, isnull, self, &rows);
-			if (look == LOOK_DONE && lock)
-				look = rows_lock(txn, open, rows);
+			look = index_look(open, i, values, isnull, self, no_wait, &rows);
+			if (look == LOOK_DONE && (how & RP_NEIGHBOURS_LOCK) != 0)
+				look = rows_lock(open, rows, no_wait);
 			if (look != LOOK_DONE)
 				rows_drop(rows);
 		} while (look == LOOK_AGAIN);
@@ -185,11 +187,11 @@ index_values(RpOpenRelation *open, int i, TupleTableSlot *row, Datum *values, bo
 /*
  * Find the live rows other than *self that conflict with these values in the index. If a
  * transaction is changing such a row, wait for it and return LOOK_AGAIN, or LOOK_BUSY with
- * txn->no_wait.
+ * no_wait.
  */
 static Look
-index_look(RpApplyTransaction *txn, RpOpenRelation *open, int i, const Datum *values,
-		   const bool *isnull, ItemPointer self, List **rows)
+index_look(RpOpenRelation *open, int i, const Datum *values, const bool *isnull, ItemPointer self,
+		   bool no_wait, List **rows)
 {
 	Relation index = open->result->ri_IndexRelationDescs[i];
 	int nkeys = IndexRelationGetNumberOfKeyAttributes(index);
@@ -218,7 +220,7 @@ index_look(RpApplyTransaction *txn, RpOpenRelation *open, int i, const Datum *va
 	ExecDropSingleTupleTableSlot(out);
 	if (!TransactionIdIsValid(wait_for))
 		return LOOK_DONE;
-	if (txn->no_wait)
+	if (no_wait)
 		return LOOK_BUSY;
 	if (dirty.speculativeToken)
 		SpeculativeInsertionWait(dirty.xmin, dirty.speculativeToken);
@@ -267,7 +269,7 @@ row_agrees(RpOpenRelation *open, int i, const Datum *values, TupleTableSlot *row
 
 /* Lock the rows that were found. LOOK_AGAIN: one has changed meanwhile. */
 static Look
-rows_lock(RpApplyTransaction *txn, RpOpenRelation *open, List *rows)
+rows_lock(RpOpenRelation *open, List *rows, bool no_wait)
 {
 	ListCell *cell;
 
@@ -280,7 +282,7 @@ rows_lock(RpApplyTransaction *txn, RpOpenRelation *open, List *rows)
 		PushActiveSnapshot(GetLatestSnapshot());
 		result = table_tuple_lock(open->rel, &row->tts_tid, GetActiveSnapshot(), row,
 								  GetCurrentCommandId(false), LockTupleExclusive,
-								  txn->no_wait ? LockWaitSkip : LockWaitBlock, 0, &failure);
+								  no_wait ? LockWaitSkip : LockWaitBlock, 0, &failure);
 		PopActiveSnapshot();
 		if (result == TM_Updated || result == TM_Deleted)
 			return LOOK_AGAIN;

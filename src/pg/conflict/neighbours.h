@@ -22,15 +22,17 @@ typedef struct RpNeighbour
 	RpSlotVersion version;
 } RpNeighbour;
 
+/* How rp_neighbours_find() looks. */
+#define RP_NEIGHBOURS_LOCK 1    /* lock the rows */
+#define RP_NEIGHBOURS_NO_WAIT 2 /* return false if a local transaction is changing one of them */
+
 /*
  * Find all rows in the table that conflict with row in a unique or exclusion constraint other than
- * the key. If self is not NULL, the tuple at that TID is ignored. If lock is true, lock the rows.
- * *neighbours is set to a list of RpNeighbour * in CurrentMemoryContext; release it with
- * rp_neighbours_release(). Return false if txn->no_wait is set and a local transaction is changing
- * one of the rows.
+ * the key. If self is not NULL, the tuple at that TID is ignored. *neighbours is set to a list of
+ * RpNeighbour * in CurrentMemoryContext; release it with rp_neighbours_release().
  */
 bool rp_neighbours_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
-						ItemPointer self, bool lock, List **neighbours);
+						ItemPointer self, int how, List **neighbours);
 /* Drop the tuple slots in a list that rp_neighbours_find() has returned. */
 void rp_neighbours_release(List *neighbours);
 /*

@@ -510,7 +510,7 @@ rp_tracked_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 	RpOwner before;
 
 	Assert(CheckRelationLockedByMe(open->rel, AccessExclusiveLock, false));
-	Assert(txn->commit_group == NULL && !txn->early);
+	Assert(rp_apply_may(txn)->does_anything);
 	rp_keysets_follow_own();
 	rp_keysets_truncate(open->map->relid, &version, txn->deps);
 	rp_siblings_forget_table(open->map->relid);

@@ -36,9 +36,9 @@
 #include "conflict/tracked.h"
 #include "conflict/tracked_follow.h"
 #include "conflict/unique.h"
+#include "conflict/writing.h"
 #include "node/progress/progress.h"
 #include "rights/owner.h"
-#include "rows/deferred.h"
 #include "rows/triggers.h"
 #include "server/compat_origins.h"
 #include "support/backoff.h"
@@ -121,8 +121,7 @@ key_follow_next(RpNode *node)
 	bool found;
 
 	CHECK_FOR_INTERRUPTS();
-	StartTransactionCommand();
-	PushActiveSnapshot(GetTransactionSnapshot());
+	rp_writing_begin();
 	rp_keysets_follow_own();
 	found = rp_keysets_next_touched(&relid, &hash);
 	if (found)
@@ -250,10 +249,7 @@ key_follow_failed(RpNode *node)
 	FlushErrorState();
 	if (news && overdue)
 		ThrowErrorData(error); /* a warning */
-	AbortOutOfAnyTransaction();
-	rp_deferred_abort();
-	rp_triggers_abort();
-	rp_keysets_abort();
+	rp_writing_abort();
 	rp_displaced_hold(node);
 	if (!late)
 		rp_worker_error_record(node, RP_WORKER_APPLY, error->message,

@@ -190,7 +190,6 @@ rp_unique_resolve_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointer
 {
 	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
 	bool exists = table_tuple_fetch_row_version(open->rel, &tid, snapshot, open->local);
-	RpApplyTransaction looking = *txn;
 	/* the transaction that wrote the row, for the conflict history */
 	RpApplyTransaction writer = *txn;
 	List *neighbours;
@@ -203,8 +202,8 @@ rp_unique_resolve_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointer
 	scratch = rp_scratch_begin();
 	ExecCopySlot(open->store, open->local);
 	open->store->tts_tid = tid;
-	looking.no_wait = true; /* in a commit group, apply does not wait */
-	if (!rp_neighbours_find(&looking, open, open->store, &tid, false, &neighbours) ||
+	/* in a commit group, apply does not wait */
+	if (!rp_neighbours_find(txn, open, open->store, &tid, RP_NEIGHBOURS_NO_WAIT, &neighbours) ||
 		neighbours != NIL)
 	{
 		version = rp_neighbour_version(txn, open, open->local);
@@ -537,10 +536,12 @@ rp_unique_judge_row(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlo
 	Clash clash = {.open = open, .row = row, .version = version};
 	P2pUniqueTable table = {&clash, clash_compare, clash_is_kept, clash_neighbours, clash_set_kept};
 	P2pUniqueRow in_hand = 1;
+	int how = (lock ? RP_NEIGHBOURS_LOCK : 0) |
+			  (rp_apply_may(txn)->skips_busy_rows ? RP_NEIGHBOURS_NO_WAIT : 0);
 	int best = 0;
 
 	*greatest = NULL;
-	if (!rp_neighbours_find(txn, open, row, self, lock, neighbours))
+	if (!rp_neighbours_find(txn, open, row, self, how, neighbours))
 		return RP_BUSY;
 	clash.neighbours = *neighbours;
 	clash.displaced = palloc0_array(bool, Max(list_length(*neighbours), 1));

@@ -75,7 +75,7 @@ typedef enum RpVerdict
 {
 	RP_STANDS, /* the row belongs in the table */
 	RP_DISPLACED,
-	/* undecided: txn->no_wait is set, and a local transaction is changing a conflicting row */
+	/* undecided: the mode skips busy rows, and a local transaction is changing a conflicting row */
 	RP_BUSY
 } RpVerdict;
 

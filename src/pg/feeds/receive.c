@@ -13,6 +13,7 @@
 #include "miscadmin.h"
 #include "utils/snapmgr.h"
 
+#include "conflict/writing.h"
 #include "feeds/comparison.h"
 #include "feeds/feed_node.h"
 #include "feeds/receive.h"
@@ -20,7 +21,6 @@
 #include "feeds/write_rows.h"
 #include "leader/statement.h"
 #include "node/status/events.h"
-#include "rows/deferred.h"
 #include "rows/triggers.h"
 #include "support/crashpoint.h"
 
@@ -57,8 +57,7 @@ rp_feed_transaction(void (*function)(void *arg), void *arg)
 	PG_TRY();
 	{
 		SetCurrentStatementStartTimestamp();
-		StartTransactionCommand();
-		PushActiveSnapshot(GetTransactionSnapshot());
+		rp_writing_begin();
 		MemoryContextSwitchTo(memory);
 		rp_leader_statement();
 		function(arg);
@@ -70,9 +69,7 @@ rp_feed_transaction(void (*function)(void *arg), void *arg)
 		MemoryContextSwitchTo(memory);
 		error = CopyErrorData();
 		FlushErrorState();
-		AbortOutOfAnyTransaction();
-		rp_deferred_abort();
-		rp_triggers_abort();
+		rp_writing_abort();
 	}
 	PG_END_TRY();
 	MemoryContextSwitchTo(memory);

@@ -15,6 +15,7 @@
 #include "utils/guc.h"
 #include "utils/snapmgr.h"
 
+#include "conflict/writing.h"
 #include "join/write.h"
 #include "node/local_node.h"
 #include "node/names.h"
@@ -101,8 +102,7 @@ void
 rp_join_one_write_abort(RpJoin *join)
 {
 	join->is_one_write = false;
-	AbortOutOfAnyTransaction();
-	replorigin_session_origin = InvalidRepOriginId;
+	rp_writing_abort();
 	MemoryContextSwitchTo(join->memory);
 }
 

@@ -30,6 +30,7 @@
 #include "utils/snapmgr.h"
 
 #include "conflict/history.h"
+#include "conflict/writing.h"
 #include "node/lifecycle/at_commit.h"
 #include "node/subjects/copying.h"
 #include "node/workers/worker.h"
@@ -401,8 +402,7 @@ table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryCont
 
 	error_context_stack = &context;
 	advancing = table->relation;
-	StartTransactionCommand();
-	PushActiveSnapshot(GetTransactionSnapshot());
+	rp_writing_begin();
 	/* capture does not send what these steps do to rows */
 	if (table->has_garbage || table->step == P2P_PLACE_DROP || table->step == P2P_PLACE_FILL)
 	{
@@ -427,7 +427,7 @@ table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryCont
 		error = CopyErrorData();
 		EmitErrorReport();
 		FlushErrorState();
-		AbortOutOfAnyTransaction();
+		rp_writing_abort();
 	}
 	PG_END_TRY();
 	error_context_stack = context.previous;

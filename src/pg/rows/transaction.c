@@ -93,7 +93,7 @@ rp_apply_origin_forget(void)
 void
 rp_apply_require_alone(const RpApplyTransaction *txn)
 {
-	if (txn->commit_group != NULL || txn->early || txn->is_parallel)
+	if (!rp_apply_may(txn)->does_anything)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("transaction must be complete and applied alone"));
 }

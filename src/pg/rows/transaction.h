@@ -10,6 +10,7 @@
 #include "datatype/timestamp.h"
 
 #include "node/slot_version.h"
+#include "rows/apply_mode.h"
 #include "rows/relation.h"
 #include "wal/commit_group_note.h"
 
@@ -17,6 +18,7 @@
 typedef struct RpApplyTransaction
 {
 	RpNode *node;
+	RpApplyMode mode;
 	RpSlotVersion slot_version; /* the transaction's version: the origin's slot, seq and stamp */
 	P2pVersion version;         /* slot_version with the origin in place of its slot */
 	const P2pVector *deps;
@@ -32,17 +34,10 @@ typedef struct RpApplyTransaction
 	bool schema_changed;
 	bool is_migration; /* the transaction has applied a schema change */
 	List *revalued; /* OIDs of the tables in which the transaction has set values of a new column */
-	bool no_wait;   /* raise an ERROR instead of waiting for a local transaction */
 	bool complete;  /* all changes are applied, so deferrable constraints are checked, too */
-	/*
-	 * The last attempt failed, so apply uses neither unlocked lookups (rp_row_find_optimistic) nor
-	 * buffered inserts (apply/run.h)
-	 */
-	bool careful;
 	bool notes_new_keys; /* inserts need not wait for local deletes (versions/new_keys.h) */
 	bool met_delete;     /* that was wrong, so the attempt fails */
-	bool early; /* some parts have not arrived yet; apply may wait for those, but not for clients */
-	uint32 streak; /* number of consecutive inserts into the table streak_of */
+	uint32 streak;       /* number of consecutive inserts into the table streak_of */
 	const RpOpenRelation *streak_of;
 	/*
 	 * Buffered inserts are being stored (apply/run.h), so an error is not caused by the last change
@@ -54,13 +49,18 @@ typedef struct RpApplyTransaction
 	 * is not a commit group.
 	 */
 	const RpCommitGroupNote *commit_group;
-	/* a parallel worker applies it, and knows no tombstones (apply/parallel.c) */
-	bool is_parallel;
-	RpKeyHash key_hash; /* then: the key of the last change; zero in a table without a key */
-	bool is_large;      /* then: it is not in a commit group, and resolves some conflicts */
+	/* in a parallel worker: the key of the last change; zero in a table without a key */
+	RpKeyHash key_hash;
 	/* the change also stands for skipped updates, or could miss some (apply/commit_group.c) */
 	bool supersedes;
 } RpApplyTransaction;
+
+/* Return what the mode of a transaction allows. */
+static inline const RpApplyRules *
+rp_apply_may(const RpApplyTransaction *txn)
+{
+	return &rp_apply_rules[txn->mode];
+}
 
 /*
  * Switch the session to the replication origin of the member in slot. The next
@@ -86,9 +86,8 @@ void rp_apply_origin_commit(void);
  */
 void rp_apply_origin_forget(void);
 /*
- * Raise an ERROR if txn shares its local commit with other transactions (a commit group), was begun
- * before all its parts had arrived, or is in a parallel worker. txn is then retried alone, once it
- * is complete. Call this before waiting for a client. Also call it before changing state in memory
+ * Raise an ERROR unless the mode of txn may do anything. txn is then retried alone, once it is
+ * complete. Call this before waiting for a client. Also call it before changing state in memory
  * that the abort of a subtransaction would not restore.
  */
 void rp_apply_require_alone(const RpApplyTransaction *txn);

@@ -120,7 +120,8 @@ bool
 rp_apply_deletes_are_new(const RpApplyTransaction *txn, Oid table)
 {
 	/* for a parallel worker, the apply worker looks for them before the commit */
-	return !txn->is_parallel && rp_deletes_since(txn->node, table, deletes_known_to);
+	return rp_apply_may(txn)->has_worker_state &&
+		   rp_deletes_since(txn->node, table, deletes_known_to);
 }
 
 bool
@@ -155,7 +156,8 @@ rp_apply_deletes_catch_up_all(RpNode *node, const Oid *tables, int n)
 bool
 rp_apply_deletes_catch_up(RpApplyTransaction *txn, Oid table)
 {
-	return !txn->is_parallel && rp_apply_deletes_catch_up_all(txn->node, &table, 1);
+	return rp_apply_may(txn)->has_worker_state &&
+		   rp_apply_deletes_catch_up_all(txn->node, &table, 1);
 }
 
 /* Open a new pass from own_seq on, in memory that outlives the transaction. */

@@ -126,7 +126,7 @@ frozen_version_is_right(const RpApplyTransaction *txn, RpOpenRelation *open, Tup
 {
 	if (EpochFromFullTransactionId(ReadNextFullTransactionId()) == 0)
 		return true; /* xids have never wrapped around */
-	if (txn->is_parallel)
+	if (!rp_apply_may(txn)->has_worker_state)
 		rp_apply_require_alone(txn); /* only the apply worker knows the former names in the logs */
 	return open->map->has_key &&
 		   rp_keyindex_wrote(entry->slot, entry->seq, rp_key_hash(open->map, row));

@@ -28,6 +28,7 @@
 #include "p2p_vector.h"
 
 #include "conflict/displaced.h"
+#include "conflict/writing.h"
 #include "join/differences/references.h"
 #include "join/differences/resend.h"
 #include "join/differences/unsent.h"
@@ -410,21 +411,14 @@ entries_publish(Resend *resend)
 							list_length(tables)));
 }
 
-static void
-transaction_begin(void)
-{
-	StartTransactionCommand();
-	PushActiveSnapshot(GetTransactionSnapshot());
-}
-
 /* Roll a round back, and commit which units it has withheld. */
 static void
 round_undo(const Resend *resend)
 {
 	RpArg args[2];
 
-	AbortCurrentTransaction();
-	transaction_begin();
+	rp_writing_abort();
+	rp_writing_begin();
 	args[0] = (RpArg) {TEXTARRAYOID, rp_texts_array(resend->withheld)};
 	args[1] = (RpArg) {TEXTARRAYOID, rp_texts_array(resend->reasons)};
 	(void) rp_catalog_execute(
@@ -464,7 +458,7 @@ rounds_run(RpNode *node, MemoryContext memory)
 		Resend resend = {node, memory, round};
 
 		MemoryContextReset(memory);
-		transaction_begin();
+		rp_writing_begin();
 		if (rp_catalog_has_row("former_node") && finds("SELECT" ENTRIES " LIMIT 1"))
 			entries_publish(&resend);
 		if (resend.withheld == NIL)
@@ -494,11 +488,10 @@ rp_unsent_publish(RpNode *node)
 		MemoryContextSwitchTo(caller);
 		error = CopyErrorData();
 		FlushErrorState();
-		AbortOutOfAnyTransaction();
-		rp_deferred_abort();
+		rp_writing_abort();
 		ereport(LOG,
 				errmsg("could not publish the writes that only this node has: %s", error->message));
-		transaction_begin();
+		rp_writing_begin();
 		former_end(common_reason);
 	}
 	PG_END_TRY();
