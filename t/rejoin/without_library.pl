@@ -48,6 +48,18 @@ like($g->findings('b', 'equality'), qr/without replp2p.*: 1 \(public.acct\)/, 'h
 $g->sql('b', q{SELECT replp2p.verify('acct')});
 is($g->findings('b', 'equality'), '', 'until it is compared');
 
+foreach my $name (qw(gaps unguarded))
+{
+	my ($file) = glob $node->data_dir . "/replp2p/*/$name";
+
+	$node->stop;
+	truncate($file, (-s $file) - 1) or BAIL_OUT("could not truncate $file: $!");
+	start();
+	like($g->findings('b', 'equality'), qr/without\ replp2p.*:\ 2\ /x, "if the file $name is damaged, health() names all tables");
+	$g->sql('b', 'SELECT replp2p.verify()');
+	is($g->findings('b', 'equality'), '', 'until they are compared');
+}
+
 $g->ddl(q{SELECT replp2p.set_writable('cart', 'anywhere')});
 leader_set($g, 'a');
 all_follow($g);

@@ -20,8 +20,8 @@
  * before it. The node then joins again (rejoin/automatic.c). In a group with a leader, that moves
  * its unsent writes to the conflict history (join/differences/resend.c).
  *
- * The files "gaps" and "unguarded" are arrays of Gap and of Table, in the machine's byte order.
- * Only capture writes them.
+ * The files "gaps" and "unguarded" are arrays of Gap and of Table (support/versioned_file.h). Only
+ * capture writes them. If one is damaged, any table may have been changed.
  */
 #include "postgres.h"
 
@@ -37,6 +37,7 @@
 #include "node/progress/leadership.h"
 #include "node/status/faults.h"
 #include "support/small_file.h"
+#include "support/versioned_file.h"
 #include "tables/writable_label.h"
 #include "wal/barrier.h"
 
@@ -65,29 +66,44 @@ static int ngaps = 0;
 static Table tables[MAX_TABLES];
 static int ntables = 0;
 
-/* Read the array in a file. Return its number of entries, or -1 if there is no file. */
-static int
-array_read(const char *name, void *array, size_t size, size_t entry_size)
-{
-	int length = rp_file_read(MyDatabaseId, name, array, size);
+static void table_note(Oid relation, const Gap *gap);
 
-	return length < 0 ? -1 : (int) (Min((size_t) length, size) / entry_size);
+/* Read the file of the tables, and return their number. */
+static int
+tables_read(Table *into, bool *is_damaged)
+{
+	int n = rp_entries_read(MyDatabaseId, TABLES_FILE, into, sizeof(Table), MAX_TABLES);
+
+	if (!(*is_damaged = n == RP_ENTRIES_DAMAGED))
+		return Max(n, 0);
+	into[0] = (Table) {InvalidOid, InvalidXLogRecPtr, GetCurrentTimestamp()};
+	return 1;
 }
 
 static void
 gaps_write(void)
 {
-	rp_file_write(MyDatabaseId, GAPS_FILE, gaps, ngaps * sizeof(Gap));
+	rp_entries_write(MyDatabaseId, GAPS_FILE, gaps, ngaps * sizeof(Gap));
 }
 
 void
 rp_unguarded_open(bool is_first)
 {
-	int stored = array_read(GAPS_FILE, gaps, sizeof(gaps), sizeof(Gap));
+	int stored = rp_entries_read(MyDatabaseId, GAPS_FILE, gaps, sizeof(Gap), MAX_GAPS);
+	bool is_damaged;
 	XLogRecPtr end;
 
-	ntables = Max(array_read(TABLES_FILE, tables, sizeof(tables), sizeof(Table)), 0);
+	ntables = tables_read(tables, &is_damaged);
 	ngaps = Max(stored, 0);
+	if (is_damaged || stored == RP_ENTRIES_DAMAGED)
+	{
+		ereport(WARNING, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("file \"%s\" is damaged",
+					   rp_file_path(MyDatabaseId, is_damaged ? TABLES_FILE : GAPS_FILE)),
+				errhint("Compare all tables with replp2p.verify()."));
+		table_note(InvalidOid, &(Gap) {.end = rp_barrier_insert()});
+		gaps_write();
+	}
 	if (!is_first)
 		return;
 	end = rp_barrier_insert();
@@ -139,7 +155,7 @@ table_note(Oid relation, const Gap *gap)
 	tables[i] =
 		(Table) {i < MAX_TABLES - 1 ? relation : InvalidOid, gap->end, GetCurrentTimestamp()};
 	ntables = Max(ntables, i + 1);
-	rp_file_write(MyDatabaseId, TABLES_FILE, tables, ntables * sizeof(Table));
+	rp_entries_write(MyDatabaseId, TABLES_FILE, tables, ntables * sizeof(Table));
 }
 
 void
@@ -169,7 +185,8 @@ const char *
 rp_unguarded_tables_sql(void)
 {
 	Table *stored = palloc_array(Table, MAX_TABLES);
-	int n = array_read(TABLES_FILE, stored, MAX_TABLES * sizeof(Table), sizeof(Table));
+	bool is_damaged;
+	int n = tables_read(stored, &is_damaged);
 	StringInfo rows = makeStringInfo();
 
 	for (int i = 0; i < n; i++)

@@ -16,6 +16,7 @@
 #include "leader/serve.h"
 #include "node/workers/worker.h"
 #include "support/small_file.h"
+#include "support/versioned_file.h"
 
 /* A file with the term of the sponsor's configuration, in the byte order of this machine. */
 #define AWAITED_FILE "terms.awaited"
@@ -155,7 +156,7 @@ rp_configuration_note(RpNode *node, RpPeerSession *sponsor)
 	uint64 term = rp_configuration_learn(node, sponsor);
 
 	if (term != 0)
-		rp_file_write(node->dboid, AWAITED_FILE, &term, sizeof(term));
+		rp_entries_write(node->dboid, AWAITED_FILE, &term, sizeof(term));
 }
 
 /*
@@ -189,9 +190,15 @@ void
 rp_configuration_await(RpNode *node)
 {
 	uint64 term;
+	int n = rp_entries_read(node->dboid, AWAITED_FILE, &term, sizeof(term), 1);
 
-	if (rp_file_read(node->dboid, AWAITED_FILE, &term, sizeof(term)) < 0)
+	if (n == RP_ENTRIES_MISSING)
 		return;
+	if (n != 1)
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("file \"%s\" is damaged", rp_file_path(node->dboid, AWAITED_FILE)),
+				errhint(
+					"Give up the join with replp2p.leave_group(force => true), and join again."));
 	while (configuration_fetch(node) < term)
 		rp_worker_wait(node, RP_WORKER_JOIN, LOOK_MS);
 	rp_file_remove(node->dboid, AWAITED_FILE);

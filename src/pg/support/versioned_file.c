@@ -1,6 +1,6 @@
 /*
  * versioned_file.c
- *	  Small files that end with a format version and a hash: "terms" and "votes".
+ *	  Small files that end with a format version and a hash, such as "terms" and "votes".
  *
  *	  size
  *		    the content
@@ -14,9 +14,13 @@
  * Release 0.1.0 wrote only the content and the hash. Such a file has format 1. It cannot be taken
  * for one with a version: its content ends with a byte 0 or 1, or is shorter than 12 bytes.
  *
+ * A file of entries has format 1, and its content is an array of structs in the machine's byte
+ * order. Up to 0.2.0, such a file had nothing else. The length tells the two apart, because the
+ * size of an entry does not divide 44.
+ *
  * Our other files begin with their magic and version. These end with them, because a node may
- * return to 0.1.0 (contrib/docs/upgrades.md), and must not forget its votes then. That release
- * checks the hash, and ignores 12 bytes after the content.
+ * return to the release before (contrib/docs/upgrades.md), which then finds the content in its
+ * place.
  */
 #include "postgres.h"
 
@@ -29,6 +33,7 @@
 #define TRAILER_SIZE (4 + MAGIC_SIZE)
 #define FILE_MAX_SIZE (256 * 1024)
 #define FORMAT_WITHOUT_TRAILER 1
+#define ENTRIES_FORMAT 1
 
 static bool hash_matches(const uint8 *bytes, size_t length);
 static uint32 trailer_remove(const uint8 *bytes, size_t *length);
@@ -75,6 +80,42 @@ rp_versioned_file_read(Oid dboid, const char *name, uint32 newest_format, P2pRea
 				errhint("Install the newer release again. The file has not been modified."));
 	p2p_reader_init(content, repalloc(bytes, file_length), length);
 	return RP_FILE_INTACT;
+}
+
+void
+rp_entries_write(Oid dboid, const char *name, const void *entries, size_t length)
+{
+	P2pWriter content;
+
+	p2p_writer_init(&content, palloc(length + 1), length);
+	p2p_put_bytes(&content, entries, length);
+	rp_versioned_file_write(dboid, name, ENTRIES_FORMAT, &content);
+	pfree(content.data);
+}
+
+int
+rp_entries_read(Oid dboid, const char *name, void *entries, size_t entry_size, int max_entries)
+{
+	size_t capacity = entry_size * max_entries;
+	P2pReader content;
+	size_t length = 0;
+
+	Assert((TRAILER_SIZE + P2P_HASH_SIZE) % entry_size != 0);
+	switch (rp_versioned_file_read(dboid, name, ENTRIES_FORMAT, &content))
+	{
+		case RP_FILE_MISSING:
+			return RP_ENTRIES_MISSING;
+		case RP_FILE_INTACT:
+			length = p2p_reader_left(&content);
+			memcpy(entries, content.data, Min(length, capacity));
+			pfree(unconstify(uint8 *, content.data));
+			break;
+		case RP_FILE_DAMAGED:
+			length = (size_t) rp_file_read(dboid, name, entries, capacity);
+			break;
+	}
+	return length <= capacity && length % entry_size == 0 ? (int) (length / entry_size)
+														  : RP_ENTRIES_DAMAGED;
 }
 
 /* Check the hash that follows `length` bytes. */

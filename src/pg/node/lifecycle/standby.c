@@ -26,7 +26,7 @@
 #include "node/lifecycle/standby.h"
 #include "node/names.h"
 #include "node/status/faults.h"
-#include "support/small_file.h"
+#include "support/versioned_file.h"
 #include "support/wait.h"
 
 #define PROMOTED_FILE "promoted"
@@ -120,12 +120,14 @@ typedef struct Promoted
 static bool
 promoted_read(RpNode *node, Promoted *promoted)
 {
+	int n;
+
 	if (!node->resumed || pg_atomic_read_u32(&node->checked_by) != 0)
 		return false;
-	if (rp_file_read(node->dboid, PROMOTED_FILE, promoted, sizeof(Promoted)) == sizeof(Promoted) &&
-		promoted->timeline == rp_timeline())
+	n = rp_entries_read(node->dboid, PROMOTED_FILE, promoted, sizeof(Promoted), 1);
+	if (n == 1 && promoted->timeline == rp_timeline())
 		return true;
-	promoted->is_successor = true;
+	promoted->is_successor = n != RP_ENTRIES_DAMAGED;
 	/*
 	 * An idle primary may have sent nothing, but the port is set only after a connection. Newer
 	 * servers clear the port again when they try to reconnect.
@@ -152,6 +154,6 @@ rp_is_successor(RpNode *node)
 void
 rp_successor_set(RpNode *node, bool is_successor)
 {
-	rp_file_write(node->dboid, PROMOTED_FILE, &(Promoted) {rp_timeline(), is_successor},
-				  sizeof(Promoted));
+	rp_entries_write(node->dboid, PROMOTED_FILE, &(Promoted) {rp_timeline(), is_successor},
+					 sizeof(Promoted));
 }
