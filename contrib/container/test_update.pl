@@ -85,7 +85,7 @@ sub paris_start
 	healthy_await($paris);
 }
 
-paris_start($old_version eq '0.1.0' ? () : qw(--env REPLP2P_HOST=paris));
+paris_start(qw(--env REPLP2P_HOST=paris));
 my %identity = map { $_ => identity_of($_) } @nodes, $paris;
 
 sources_take('.', $IMAGE);

@@ -62,9 +62,6 @@ side_open(const char *dbname)
 	Session *node = superuser_open(dbname);
 
 	(void) sound_node_require(node);
-	if (sql_value(node, "SELECT to_regclass('replp2p.partners')", NO_ARGS) == NULL)
-		fail("Update replp2p on all its nodes, and run ALTER EXTENSION replp2p UPDATE.",
-			 "database %s does not know feeds", session_place(node));
 	return node;
 }
 

@@ -3,8 +3,8 @@
  *	  Hints that name commands of the program, in place of the server's hints for users of SQL.
  *
  * For a row of health(), the column hint_code chooses the hint (finding_hints.c). An error has no
- * such code, because many errors share one SQLSTATE. Nor has a finding with a special hint, or one
- * from the SQL objects of 0.1.0. For these, the program shows the server's hint, and replaces only
+ * such code, because many errors share one SQLSTATE. Nor has a finding with a special hint.
+ * For these, the program shows the server's hint, and replaces only
  * names of the SQL interface:
  *
  *	  See replp2p.health().    ->    See "replp2p health".

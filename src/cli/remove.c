@@ -78,14 +78,12 @@ leave_run(Session *node, bool force)
 	interrupt_hint = hint;
 }
 
-/* Say so if a former node refuses writes. With the SQL objects of 0.1.0, it does not. */
+/* Say so if a former node refuses writes. */
 static void
 read_only_print(Session *node)
 {
-	if (sql_value(
-			node,
-			"SELECT 1 WHERE has_table_privilege(to_regclass('replp2p.removed_node'), 'SELECT')",
-			NO_ARGS) == NULL ||
+	if (sql_value(node, "SELECT 1 WHERE has_table_privilege('replp2p.removed_node', 'SELECT')",
+				  NO_ARGS) == NULL ||
 		sql_value(node, "TABLE replp2p.removed_node", NO_ARGS) == NULL)
 		return;
 	pg_log_info("database %s keeps its tables, and is read-only now", session_place(node));

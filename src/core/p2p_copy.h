@@ -89,7 +89,6 @@ typedef enum P2pCopyWhat
 	 * join/rewind/layouts.c. */
 	P2P_COPY_LOGGED_KEYS = 36,
 	P2P_COPY_SCHEMA_FACTS = 37, /* the answer is a list: join/differences/same_schema.c */
-	/* From P2P_PROTOCOL_RESUMING on. */
 	P2P_COPY_SEVERAL = 38,
 	/* Let the snapshot outlast this session. The list has its new name: transfer/keeper.c. */
 	P2P_COPY_KEEP = 39,

@@ -256,7 +256,7 @@ typedef struct P2pGossip
 	bool wants_push;      /* only in a reply: the server gets no connection to the client's node */
 	P2pBlock events;      /* only in a request: p2p_events_send() */
 	uint64_t events_digest; /* only in a reply: of the server's event log, with these events */
-	P2pRelays relays;       /* any but P2P_RELAYS_ALL needs P2P_PROTOCOL_DELTAS */
+	P2pRelays relays;
 } P2pGossip;
 
 /* Sizes in bytes of what precedes the digest of a message, with the kind, and of a digest entry. */
@@ -300,7 +300,7 @@ typedef struct P2pPull
 	/*
 	 * If not 0, the server sends max_bytes as several replies, which count as one for max_replies.
 	 * All but the last have at least reply_bytes, and about twice as many at most. A longer batch
-	 * is sent in fragments. This needs P2P_PROTOCOL_FRAGMENTS.
+	 * is sent in fragments.
 	 */
 	uint32_t reply_bytes;
 	bool continues; /* only with reply_bytes: the request does not end after max_bytes */

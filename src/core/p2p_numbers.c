@@ -39,8 +39,8 @@
  * the second and third member, so that a small group keeps its step if the first member is down.
  * With 50 members, 8 * 64 + 42 * 8 = 848 numbers are in use, and 128 are spare.
  *
- * None of these choices affects who owns a number. So members of 0.1.0, which give away half of
- * their free numbers without a request, compute the same owners and steps.
+ * None of these choices affects who owns a number. So the owners and steps that an
+ * earlier release has chosen stay valid.
  */
 #include "p2p_numbers.h"
 
@@ -175,7 +175,7 @@ p2p_numbers_share(const P2pNumberGroup *group, uint32_t sponsor, P2pNumbers *set
 static bool
 answers(const P2pNumberPeer *peer)
 {
-	return peer->is_member && !peer->is_down && !peer->is_old;
+	return peer->is_member && !peer->is_down;
 }
 
 /*
@@ -286,9 +286,6 @@ p2p_numbers_heir(const uint32_t *heirs, const P2pHeirState *states, uint32_t n, 
  * Shares are counted, not members, so that the successor of a member with a large share gets a
  * large one. The request of another sponsor counts as a large share. Otherwise concurrent joins
  * would each take the last one.
- *
- * While a member runs 0.1.0, so may the new one. It would not notice that it has a part of a former
- * member's share, and could repeat that member's values. So shares stay whole then.
  */
 static uint32_t
 step_wanted(const P2pNumberGroup *group, uint32_t sponsor)
@@ -303,8 +300,6 @@ step_wanted(const P2pNumberGroup *group, uint32_t sponsor)
 		{
 			if (!group->peers[i].is_member)
 				continue;
-			if (group->peers[i].is_old)
-				return P2P_NUMBERS_LEAST_STEP;
 			taken += group->owners[i].step < sizes[size + 1].step;
 			taken += size == 0 && i != sponsor && group->peers[i].asked != 0;
 		}

@@ -51,7 +51,6 @@ typedef struct P2pNumberPeer
 {
 	bool is_member;
 	bool is_down;
-	bool is_old; /* it runs 0.1.0, and answers no request */
 	/*
 	 * 1 + the index of the member that it has asked for numbers. 0 if it has never asked, or has
 	 * admitted a node or given numbers away since.

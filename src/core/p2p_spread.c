@@ -19,8 +19,8 @@
  * If somebody waits, that is too slow. States are then forwarded as they arrive, but only towards
  * the member that waits, and only to partners that need relays.
  *
- * A partner cannot ask for states or deliver its own if it has no link to this node, and one of
- * protocol version 1 does not say what it needs. All exchanges with these are full.
+ * A partner cannot ask for states or deliver its own if it has no link to this node.
+ * All exchanges with it are full.
  *
  * Called by the gossip worker (pg/gossip/peers.c, replies.c), by backends (pg/gossip/serve.c), and
  * by contrib/sim/swim, which counts the bytes.

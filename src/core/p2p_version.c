@@ -9,7 +9,7 @@
 
 #ifndef P2P_RELEASE
 #define P2P_RELEASE "0.3.0"
-#define P2P_OLDEST 1
+#define P2P_OLDEST 2
 #define P2P_NEWEST 3
 #endif
 

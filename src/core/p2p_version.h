@@ -20,9 +20,11 @@
  *	   positions in the node's change log record it (P2pPosition.protocol).
  *	3. A node speaks no version below the group's: a node that could not read the
  *	   change logs is refused at the handshake, before it joins.
- *	4. A build reads batches of every version up to its newest, also below its
- *	   `oldest`, since change logs keep them. Batches of a later version block only the changes of
- *	   their origin. A change log that contains them is never truncated.
+ *	4. A build reads and writes batches of every version up to its newest, also below its
+ *	   `oldest`: change logs keep them, and capture makes its last ones again after a crash. So a
+ *	   group of any earlier release starts with this one, if all its nodes do. Batches of a later
+ *	   version block only the changes of their origin. A change log that contains them is never
+ *	   truncated.
  *
  * To change a format: increase P2P_NEWEST, write the new form only where the session's or the
  * group's version is at least the new version, and keep the old form. To drop support: increase
@@ -37,24 +39,6 @@
 
 /* From this version on, an update may refer to a large value, or omit it (p2p_hold.h). */
 #define P2P_PROTOCOL_REFERENCES 2
-/* From this one on, small batches are compressed in sessions (p2p_dictionary.h) and in the WAL. */
-#define P2P_PROTOCOL_PACKING 2
-/* From this version on, a table may have the conflict handler by_column (p2p_columns.h). */
-#define P2P_PROTOCOL_BY_COLUMN 2
-/* From this version on, a PULL may ask for short replies, with fragments (p2p_message.h). */
-#define P2P_PROTOCOL_FRAGMENTS 2
-/* From this version on, a node answers the requests OWN_ROLE and DIGESTS (p2p_compare.h). */
-#define P2P_PROTOCOL_AT_ONCE 2
-/* From this version on, the copy of a join continues in a new session (p2p_copy.h). */
-#define P2P_PROTOCOL_RESUMING 2
-/* From this version on, a member can be a spoke (p2p_hubs.h). */
-#define P2P_PROTOCOL_SPOKES 2
-/* From this version on, gossip may be sent as DELTA, and has P2pGossip.relays (p2p_message.h). */
-#define P2P_PROTOCOL_DELTAS 2
-/* From this version on, a member answers a request for sequence numbers (p2p_numbers.c). */
-#define P2P_PROTOCOL_NUMBER_REQUESTS 2
-/* From this version on, a group can have partners (p2p_feed.h). */
-#define P2P_PROTOCOL_FEEDS 2
 /* From this version on, explicit locks of clients hold for the whole group. */
 #define P2P_PROTOCOL_LOCKS 3
 /* From this version on, no member makes a spoke a voter for the turn (p2p_turn.c). */

@@ -137,7 +137,7 @@ typedef struct P2pVoteMessage
 
 	/* In a reply. */
 	uint64_t granted;  /* the request has renewed the lease of this tenure; 0 = none */
-	uint32_t nreports; /* encoded only if it is not 0, which needs P2P_PROTOCOL_SPOKES */
+	uint32_t nreports; /* encoded only if it is not 0 */
 	P2pSpokeReport reports[P2P_MAX_MEMBERS];
 } P2pVoteMessage;
 

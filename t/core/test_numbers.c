@@ -122,7 +122,7 @@ request(uint32_t sponsor)
 
 	if (donor == P2P_NO_DONOR)
 		return false;
-	assert_true(peers[donor].is_member && !peers[donor].is_down && !peers[donor].is_old);
+	assert_true(peers[donor].is_member && !peers[donor].is_down);
 	peers[sponsor].asked = donor + 1;
 	return true;
 }
@@ -325,7 +325,7 @@ test_numbers_sponsor_without_a_donor_doubles_its_step(void **state)
 	create();
 	while (group.n < 4)
 		(void) join(FIRST);
-	peers[0].is_down = peers[1].is_down = peers[2].is_old = true;
+	peers[0].is_down = peers[1].is_down = peers[2].is_down = true;
 	for (uint32_t step = 32; step <= P2P_NUMBERS; step *= 2)
 	{
 		assert_int_equal(owners[join(3)].step, step);
@@ -346,16 +346,6 @@ test_numbers_sponsor_waits_for_an_heir_if_all_are_up(void **state)
 	assert_int_equal(p2p_numbers_donor(&group, 2), FIRST);
 	peers[1].is_down = true;
 	assert_int_equal(p2p_numbers_donor(&group, 2), P2P_NO_DONOR);
-}
-
-static void
-test_numbers_shares_stay_whole_beside_an_old_member(void **state)
-{
-	(void) state;
-	create();
-	peers[join(FIRST)].is_old = true;
-	while (group.n < 12)
-		assert_int_equal(owners[join(FIRST)].step, 16);
 }
 
 static void
@@ -410,7 +400,6 @@ main(void)
 		cmocka_unit_test(test_numbers_small_group_keeps_its_step_while_the_first_is_down),
 		cmocka_unit_test(test_numbers_sponsor_without_a_donor_doubles_its_step),
 		cmocka_unit_test(test_numbers_sponsor_waits_for_an_heir_if_all_are_up),
-		cmocka_unit_test(test_numbers_shares_stay_whole_beside_an_old_member),
 		cmocka_unit_test(test_numbers_order_of_transfers_does_not_matter),
 		cmocka_unit_test(test_numbers_heir_is_the_next_successor_that_is_a_member),
 	};

@@ -13,7 +13,7 @@ use Replp2p;
 
 my ($current) = slurp_file('replp2p.control') =~ /^default_version = '(.*)'$/m;
 my $script = slurp_file("sql/replp2p--$current.sql");
-my $install_path = Replp2p->other_release($current, 1, 1);
+my $install_path = Replp2p->other_release($current, 2, 2);
 my $scripts = qx{$install_path/bin/pg_config --sharedir} =~ s/\n//r . '/extension';
 
 # Return the statements of today's script that begin with this text. There must be at least one.
@@ -193,7 +193,6 @@ CREATE VIEW findings AS SELECT * FROM replp2p.health();
 GRANT EXECUTE ON FUNCTION replp2p.health() TO watcher;
 SQL
 my @health = ('replp2p', 'health', '--json', '-d', $node->connstr('used'));
-like((run_command(\@health))[0], qr/call \\"replp2p maintenance off/, "with the objects of 0.1.0, the program shows the server's hint");
 is($node->safe_psql('used', <<'SQL'), "WARNING\nWARNING|95", 'the views of users work after the update, also in its session');
 SET client_min_messages = warning;
 CREATE TEMP TABLE before AS SELECT * FROM replp2p.health();

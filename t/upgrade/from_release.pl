@@ -18,7 +18,6 @@ use Replp2p::Session;
 plan skip_all => 'there is no release to begin with: see "make check-update"' unless $ENV{RP_RELEASE_BIN};
 
 my $release = dirname($ENV{RP_RELEASE_BIN});
-my ($release_version) = slurp_file("$ENV{RP_RELEASE_SOURCE}/replp2p.control") =~ /^default_version = '(.*)'/m;
 
 # Each write to the ledger adds 1 to a counter. Some change a document: its large value, or only another column.
 my $SCHEMA = Replp2p::Ledger->schema . <<'SQL';
@@ -144,17 +143,11 @@ sub return_to_release
 sub features_wait_for_late
 {
 	my ($g, $name) = @_;
-	my $spoke = $g->dsn_of($name) . ' hubs=b';
 
 	$g->sql($name, 'CREATE SEQUENCE early');
 	$g->sync;
 	cmp_ok($g->sql($name, q{SELECT increment FROM replp2p.sequences WHERE relation = 'early'::regclass}), '>', 1, 'a new sequence has no first ids yet')
 	  unless has_leader($g, $name);
-	return if $release_version ne '0.1.0';
-	like(refusal($g, $name, $_->[1]), qr/are updated: late\./, "$_->[0] names the member that is not updated")
-	  foreach [ by_column => $BY_COLUMN ], [ 'a feed' => q{SELECT replp2p.add_partner('shop', role => 'pg_monitor')} ],
-	  [ 'a spoke' => "SELECT replp2p.set_node_dsn('$name', '$spoke')" ];
-	is($g->log_version($name, $name), 1, 'the group still writes the old format');
 }
 
 # Return whether a session of one node gets an advisory lock that a session of another one has.

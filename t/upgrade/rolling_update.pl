@@ -1,11 +1,11 @@
 # replp2p is updated on one node after the other, while the other nodes write.
 #
-# There are three releases: the current one is made to speak protocol version 1, the next one
-# versions 1 and 2, and a later one versions 2 and 3.
-#  - The current and the next release share a group. All nodes write version 1, which all can read.
+# There are three releases: the current one is made to speak protocol version 2, the next one
+# versions 2 and 3, and a later one versions 3 and 4.
+#  - The current and the next release share a group. All nodes write version 2, which all can read.
 #  - A member with the later release has no version in common with the current one. Both report
 #    this, with both versions and what to update, and lose nothing.
-#  - When all members can read version 2, they write it. At that moment a member that does not know
+#  - When all members can read version 3, they write it. At that moment a member that does not know
 #    this yet admits a node with the current release. The new node reports what it cannot read, and
 #    loses nothing.
 #  - After that a node with the current release can neither join nor return, and is told why.
@@ -17,11 +17,11 @@ use Test::More;
 use Replp2p;
 use Replp2p::Ends;
 
-may_end(qr/^(?:capture|gossip): .*(?:written by a newer release|is too new for this group)/);
+may_end(qr/^(?:capture|gossip): .*written by a newer release/);
 
-my $first = Replp2p->other_release('0.3.0', 1, 1);
-my $next = Replp2p->other_release('0.4.0', 1, 2);
-my $later = Replp2p->other_release('0.5.0', 2, 3);
+my $first = Replp2p->other_release('0.3.0', 2, 2);
+my $next = Replp2p->other_release('0.4.0', 2, 3);
+my $later = Replp2p->other_release('0.5.0', 3, 4);
 my $g = Replp2p->group([ 'a', 'b', 'c' ], install_path => $first, options => { c => { install_path => $next } }, schema => <<'SQL');
 CREATE TABLE t (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), node text);
 SQL
@@ -89,12 +89,8 @@ sub sees
 
 all_flow('two releases share a group');
 
-# c has newer requests, which the others refuse.
-is($g->sql('c', 'SELECT count(*) FROM replp2p.verify()'), 0, 'verify() works with members of version 1');
-$g->sql('b', 'SET replp2p.replicate_roles = off; CREATE ROLE theirs');
-like($g->sql_as('postgres', 'c', 'CREATE ROLE theirs'), qr/node "b" has an unrelated role/, 'so does the question about a role');
-sees($_, 'a 1, b 1, c 2', "$_ knows what each member can use") foreach $g->names;
-is($g->log_version('a', $_), 1, "$_ writes what all can read") foreach $g->names;
+sees($_, 'a 2, b 2, c 3', "$_ knows what each member can use") foreach $g->names;
+is($g->log_version('a', $_), 2, "$_ writes what all can read") foreach $g->names;
 like(finding($_), qr/^OK/, "$_ finds nothing wrong") foreach $g->names;
 
 #
@@ -102,11 +98,11 @@ like(finding($_), qr/^OK/, "$_ finds nothing wrong") foreach $g->names;
 #
 
 $g->install('c', $later);
-finds('a', qr/^CRITICAL; no common protocol version: node "c" speaks versions 2 to 3, this node version 1; Update replp2p on this node\./,
+finds('a', qr/^CRITICAL; no common protocol version: node "c" speaks versions 3 to 4, this node version 2; Update replp2p on this node\./,
 	'an old node says that it is too old for another');
-finds('c', qr/CRITICAL; no common protocol version: node "a" speaks version 1, this node versions 2 to 3; Update replp2p on node "a"\./,
+finds('c', qr/CRITICAL; no common protocol version: node "a" speaks version 2, this node versions 3 to 4; Update replp2p on node "a"\./,
 	'and the other says the same');
-foreach my $case ([ 'a', 'c', 'versions 2 to 3', 'version 1', 'this node' ], [ 'c', 'a', 'version 1', 'versions 2 to 3', 'the peer' ])
+foreach my $case ([ 'a', 'c', 'versions 3 to 4', 'version 2', 'this node' ], [ 'c', 'a', 'version 2', 'versions 3 to 4', 'the peer' ])
 {
 	my ($name, $peer, $there, $here, $where) = @$case;
 	ok($g->eventually($name, "SELECT last_error FROM replp2p.stat_links WHERE node_name = '$peer'",
@@ -117,13 +113,14 @@ foreach my $case ([ 'a', 'c', 'versions 2 to 3', 'version 1', 'this node' ], [ '
 		'but the peer counts as alive');
 	$g->set($name, 'replp2p.dead_after', undef);
 }
-ok($g->eventually('c', "SELECT last_error LIKE 'replp2p 0.5.0 is too new for this group%' FROM replp2p.stat_capture"),
-	'the new node writes nothing that the group cannot read');
-is($g->sql('c', 'SELECT replp2p.is_ready(true)'), 'f', 'and accepts no writes');
+$g->up('c');
+$g->sql('c', "INSERT INTO t (node) VALUES ('c, unread')");
+$g->captured('c');
+is($g->log_version('c', 'c'), 2, 'the new node writes nothing that the group cannot read');
 $g->sql('a', "INSERT INTO t (node) VALUES ('a, unread')");
 $g->install('c', $next);
 all_flow('nothing is lost when the release is the right one again');
-is($g->sql('b', "SELECT count(*) FROM t WHERE node LIKE '%, unread'"), 1, 'what was written meanwhile is there, too');
+is($g->sql('b', "SELECT count(*) FROM t WHERE node LIKE '%, unread'"), 2, 'what was written meanwhile is there, too');
 
 #
 # One node after the other.
@@ -133,14 +130,12 @@ update('a', $next);
 update('b', $next);
 finds('a', qr/^WARNING; the extension in this database has release 0\.3\.0, the loaded library has release 0\.4\.0; Run ALTER EXTENSION replp2p UPDATE/,
 	'the extension is to be updated, too');
-sees('c', 'a 1, b 1, c 2', 'a node can use the new version only then');
+sees('c', 'a 2, b 2, c 3', 'a node can use the new version only then');
 $g->sql('a', 'ALTER EXTENSION replp2p UPDATE');
-sees('c', 'a 2, b 1, c 2', 'it does without a restart');
+sees('c', 'a 3, b 2, c 3', 'it does without a restart');
 all_flow('one node is left');
-like($g->sql_as('postgres', 'a', "SELECT replp2p.set_conflict_handler('t', 'by_column')"),
-	qr/55000: handler by_column needs protocol version 2/, 'a handler that it does not know is refused');
-is($g->log_version('a', $_), 1, "$_ still writes what all can read") foreach $g->names;
-sees('b', 'a 2, b 1, c 2', 'the last one knows of the others');
+is($g->log_version('a', $_), 2, "$_ still writes what all can read") foreach $g->names;
+sees('b', 'a 3, b 2, c 3', 'the last one knows of the others');
 
 #
 # The last node is updated while another one is cut off, which then admits an old node.
@@ -160,20 +155,20 @@ sub writes
 $g->set('a', 'replp2p.unreachable_peers', 'b, c');
 $g->eventually($_, "SELECT NOT connected FROM replp2p.stat_links WHERE node_name = 'a'") foreach 'b', 'c';
 $g->sql('b', 'ALTER EXTENSION replp2p UPDATE');
-writes($_, 2) foreach 'b', 'c';
+writes($_, 3) foreach 'b', 'c';
 $g->add_cluster('d', install_path => $first);
 $g->join('d', 'a');
-is($g->log_version('a', 'a'), 1, 'a node that has not heard of it admits an old one');
-finds('d', qr/node "b" speaks version 2, this node version 1; Update replp2p on this node/, 'which the others refuse');
+is($g->log_version('a', 'a'), 2, 'a node that has not heard of it admits an old one');
+finds('d', qr/node "b" speaks version 3, this node version 2; Update replp2p on this node/, 'which the others refuse');
 $g->set('a', 'replp2p.unreachable_peers', undef);
-# d reports the batch that it refused, until a has heard of the others and speaks only version 2, too.
-my $unread = qr/^(refused a batch of origin "[bc]": it uses protocol version 2, but this node supports only versions up to 1|no common protocol version: the peer speaks version 2, this node version 1); update replp2p on this node$/;
+# d reports the batch that it refused, until a has heard of the others and speaks only version 3, too.
+my $unread = qr/^(refused a batch of origin "[bc]": it uses protocol version 3, but this node supports only versions up to 2|no common protocol version: the peer speaks version 3, this node version 2); update replp2p on this node$/;
 my $last_error = "SELECT last_error FROM replp2p.stat_links WHERE node_name = 'a'";
 ok($g->wait_until(sub { $g->sql('d', $last_error) =~ $unread }), 'it says what it cannot read') or diag($g->sql('d', $last_error));
 $g->install('d', $next);
 all_flow('nothing of it is lost when it is updated');
 $g->sql('d', 'ALTER EXTENSION replp2p UPDATE');
-writes($_, 2) foreach $g->names;
+writes($_, 3) foreach $g->names;
 all_flow('all nodes are updated');
 finds($_, qr/^OK/, "$_ finds nothing wrong") foreach $g->names;
 
@@ -181,14 +176,14 @@ $g->node('a')->stop('immediate');
 $g->node('a')->start;
 $g->up('a');
 all_flow('a crash takes nothing of it back');
-is($g->log_version('b', 'a'), 2, 'nor the version');
+is($g->log_version('b', 'a'), 3, 'nor the version');
 
 #
 # Too old to join or to return.
 #
 
 my $old = Replp2p->cluster('old', install_path => $first);
-my $versions = 'That server supports protocol version 2, but this server supports version 1.';
+my $versions = 'That server supports protocol version 3, but this server supports version 2.';
 is($old->safe_psql('postgres',
 		sprintf("SELECT status, detail, hint FROM replp2p.preflight('%s') WHERE check_name = 'dsn'", $g->dsn_of('a'))),
 	"CRITICAL|the dsn leads to a server whose replp2p is too new for this one: $versions|Update replp2p on this server.",
@@ -201,7 +196,7 @@ like($err, qr/the sponsor's dsn in the invite leads to a server whose replp2p is
 	'join_group() says the same');
 
 $g->install('b', $first);
-finds('a', qr/^CRITICAL; no common protocol version: node "b" speaks version 1, this node version 2; Update replp2p on node "b"\./,
+finds('a', qr/^CRITICAL; no common protocol version: node "b" speaks version 2, this node version 3; Update replp2p on node "b"\./,
 	'a member that goes back to the old release is named');
 ok($g->eventually('b', <<'SQL'), 'and says itself why it stands still');
 SELECT count(*) > 0 FROM replp2p.health()

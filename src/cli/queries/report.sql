@@ -2,8 +2,7 @@
 WITH members AS (
 	SELECT node_id, state, self, dsn, role, nullif(location, '') AS location, leader, voter, term, last_seen,
 		CASE WHEN count(*) OVER (PARTITION BY node_name) = 1 THEN node_name::text ELSE node_id END AS node_name,
-		node_name AS given_name,
-		to_jsonb(m) -> 'lag_transactions' AS lag_transactions -- the SQL objects of 0.1.0 lack it
+		node_name AS given_name, lag_transactions
 	FROM replp2p.stat_members m WHERE self OR state NOT IN ('left', 'evicted')
 ), origins AS (
 	SELECT origin, source, state, lag_transactions, extract(epoch FROM lag) AS lag_seconds FROM replp2p.stat_lag

@@ -391,14 +391,6 @@ position_check(const P2pPosition *position)
 	XLogRecPtr flushed = GetFlushRecPtr(NULL);
 	XLogRecPtr confirmed = MyReplicationSlot->data.confirmed_flush;
 
-	if (position->protocol < p2p_versions.oldest)
-		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				errmsg("replp2p %s is too new for this group", p2p_release),
-				errdetail("The group uses protocol version %d, but this release supports %s.",
-						  position->protocol, rp_protocol_text(&p2p_versions)),
-				errhint("Install a release that supports version %d, update all other members to "
-						"it, and then install this one.",
-						position->protocol));
 	if (position->lsn > flushed)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("change log of this node is ahead of the server's WAL"),

@@ -121,8 +121,7 @@ member_ask(const RpComparison *comparison, RpOther *other, const List *tables)
 	const ListCell *cell;
 	P2pWriter names;
 
-	if (other->call.session == NULL ||
-		!rp_peer_session_speaks(other->call.session, P2P_PROTOCOL_AT_ONCE))
+	if (other->call.session == NULL)
 		return NIL;
 	p2p_writer_init(&names, palloc(P2P_COMPARE_MAX_NAMES), P2P_COMPARE_MAX_NAMES);
 	foreach(cell, tables)

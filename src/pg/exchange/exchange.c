@@ -622,9 +622,6 @@ answer_compare(RpNode *node, P2pReader *r, StringInfo reply)
 	P2pCompare *compare = palloc0(sizeof(P2pCompare));
 	P2pStatus status = p2p_get_compare(r, compare);
 
-	if (status == P2P_OK && compare->what >= P2P_COMPARE_OWN_ROLE &&
-		rp_peer_session.protocol < P2P_PROTOCOL_AT_ONCE)
-		return P2P_BAD_VERSION;
 	if (status == P2P_OK && compare->what == P2P_COMPARE_SCHEMA)
 		rp_serve_schema(node, compare, reply);
 	else if (status == P2P_OK &&

@@ -27,7 +27,6 @@
 #include "membership/setup.h"
 #include "membership/write_refusal.h"
 #include "node/status/events.h"
-#include "node/status/protocol.h"
 #include "query/pinned_name.h"
 #include "schema/send/publish.h"
 #include "schema/turn/lock.h"
@@ -64,7 +63,6 @@ defining_begin(const char *function)
 				errmsg("only a superuser can call %s", function),
 				errhint("A feed reads and writes tables without regard to their privileges."));
 	rp_write_require();
-	rp_protocol_required(defining.node, P2P_PROTOCOL_FEEDS, "a feed");
 	rp_schema_lock(defining.node, RP_SCHEMA_ALL);
 	defining.definitions = *rp_feed_definitions();
 	defining.definitions.partners = list_copy(defining.definitions.partners);

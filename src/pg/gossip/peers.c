@@ -578,17 +578,12 @@ send_pull(RpPeers *peers, int slot)
 	bool streams = p2p_pace_rate(&peer->pace, rp_monotonic_us()) <= P2P_PACE_QUIET ||
 				   peer->is_trickling || rp_acks_any_wanted(peers->node) ||
 				   rp_acks_any_awaited(peers->node) || rp_election_runs(peers->node) || is_far;
-	RpPullManner manner = {.max_replies = streams ? MANY_REPLIES : 1,
-						   .is_fragmented = peer->poll->session.protocol >= P2P_PROTOCOL_FRAGMENTS,
-						   .continues = is_far};
+	RpPullManner manner = {.max_replies = streams ? MANY_REPLIES : 1, .continues = is_far};
 	StringInfoData request;
 
 	initStringInfo(&request);
 	if (!rp_pull_request(peers->pull, slot, manner, &request))
 		return;
 	peer->has_one_answer = !streams;
-	if (streams || manner.is_fragmented)
-		rp_link_stream(peer->poll, request.data, request.len, timeout_ms);
-	else
-		rp_link_send(peer->poll, request.data, request.len, timeout_ms);
+	rp_link_stream(peer->poll, request.data, request.len, timeout_ms);
 }

@@ -465,8 +465,7 @@ rp_pull_request(RpPull *pull, int peer, RpPullManner manner, StringInfo request)
 	message->wait_ms = (uint32) rp_poll_timeout_ms;
 	message->max_bytes = pull->max_bytes[peer] = reply_limit(pull, peer);
 	message->max_replies = manner.max_replies;
-	if (manner.is_fragmented)
-		message->reply_bytes = pull->max_bytes[peer] = Min(message->max_bytes, REPLY_BYTES);
+	message->reply_bytes = pull->max_bytes[peer] = Min(message->max_bytes, REPLY_BYTES);
 	message->continues = manner.continues && message->max_bytes == PULL_BYTES;
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{

@@ -56,8 +56,7 @@ void rp_pull_plan(RpPull *pull, const bool *reachable);
 typedef struct RpPullManner
 {
 	uint32 max_replies;
-	bool is_fragmented; /* short replies; the session must have P2P_PROTOCOL_FRAGMENTS */
-	bool continues;     /* a whole backlog, unless replp2p.remote_bandwidth limits the line */
+	bool continues; /* a whole backlog, unless replp2p.remote_bandwidth limits the line */
 } RpPullManner;
 
 /*

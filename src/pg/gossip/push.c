@@ -210,8 +210,6 @@ rp_serve_push(RpNode *node, int peer, const P2pPush *push, StringInfo reply)
 	rp_exchange_snapshot_release();
 	if (push->incarnation == incarnation_of(node, peer))
 		parcel_deliver(node, peer, &push->batches, next);
-	if (rp_peer_session.protocol < P2P_PROTOCOL_FRAGMENTS)
-		next->reply_bytes = 0;
 	rp_pull_write(reply, next);
 }
 

@@ -162,7 +162,7 @@ rp_serve_gossip(RpNode *node, int peer, const P2pGossip *gossip, StringInfo repl
 	if (MyProcPort->remote_host != NULL)
 		rp_clone_locate(node, &rp_peer_session.peer_id, gossip, MyProcPort->remote_host);
 
-	answer->relays = rp_detector_relays(node, peer, rp_peer_session.protocol);
+	answer->relays = rp_detector_relays(node, peer);
 	rp_states_hold(node, &held);
 	p2p_spread_answer(&held, &node->members[peer].origin, gossip, answer);
 	rp_states_release(node, answer);

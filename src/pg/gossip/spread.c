@@ -94,7 +94,7 @@ rp_spread_request(RpPeers *peers, int slot, P2pGossip *request)
 	P2pHeld held;
 
 	request->is_brief = peer->gossip_due_us == PG_INT64_MAX;
-	request->relays = rp_detector_relays(node, slot, peer->control->session.protocol);
+	request->relays = rp_detector_relays(node, slot);
 	if (request->relays == P2P_RELAYS_NONE && urgency.is_awaited && any_peer_is_unlinked(peers))
 		request->relays = P2P_RELAYS_SOME;
 	rp_states_hold(node, &held);

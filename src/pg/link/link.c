@@ -452,7 +452,7 @@ rp_link_queue(RpLink *link, const void *request, size_t length, int64 timeout_ms
 static bool
 link_send_sealed(RpLink *link, const void *request, size_t length)
 {
-	P2pBlock packed = rp_pack(&link->packing, &link->session, request, length);
+	P2pBlock packed = rp_pack(&link->packing, request, length);
 	size_t capacity = p2p_session_frame_size(&link->session, packed.length);
 	uint8 *frame = palloc(capacity);
 	size_t frame_length;

@@ -93,7 +93,7 @@ gossip_unpack(RpPacking *packing, P2pBlock *message)
 }
 
 P2pBlock
-rp_pack(RpPacking *packing, const P2pSession *session, const void *message, size_t length)
+rp_pack(RpPacking *packing, const void *message, size_t length)
 {
 	static char packed[1 + LZ4_COMPRESSBOUND(MAX_LENGTH)] = {P2P_MSG_PACKED};
 	static LZ4_stream_t stream;
@@ -101,12 +101,11 @@ rp_pack(RpPacking *packing, const P2pSession *session, const void *message, size
 	P2pDictionary *dictionary;
 	int size;
 
-	if (session->protocol >= P2P_PROTOCOL_DELTAS && length > 0 &&
-		(bytes[0] == P2P_MSG_GOSSIP ||
-		 (bytes[0] == P2P_MSG_GOSSIP_REPLY && packing->gossip_received != NULL)))
+	if (length > 0 && (bytes[0] == P2P_MSG_GOSSIP ||
+					   (bytes[0] == P2P_MSG_GOSSIP_REPLY && packing->gossip_received != NULL)))
 		return gossip_pack(packing, bytes, length);
-	if (session->protocol < P2P_PROTOCOL_PACKING || length < P2P_BATCH_FIXED_SIZE ||
-		length > MAX_LENGTH || (bytes[0] != P2P_MSG_PULL_REPLY && bytes[0] != P2P_MSG_PUSH))
+	if (length < P2P_BATCH_FIXED_SIZE || length > MAX_LENGTH ||
+		(bytes[0] != P2P_MSG_PULL_REPLY && bytes[0] != P2P_MSG_PUSH))
 		return (P2pBlock) {message, length};
 	dictionary = dictionary_of(packing, &packing->sent);
 	(void) LZ4_loadDict(&stream, (const char *) dictionary->bytes,

@@ -28,7 +28,7 @@ void rp_packing_begin(RpPacking *packing, MemoryContext memory);
  * Return the message that is to be sealed in place of this one. It is valid until the next call,
  * and may be in CurrentMemoryContext. The peer must get it, or else the session must end.
  */
-P2pBlock rp_pack(RpPacking *packing, const P2pSession *session, const void *message, size_t length);
+P2pBlock rp_pack(RpPacking *packing, const void *message, size_t length);
 /*
  * Replace an unsealed message, which is not empty, by the original one. That is valid until the
  * next call, and may be in CurrentMemoryContext. Returns false if the message is malformed.

@@ -154,12 +154,6 @@ rp_peer_session_was_cut(const RpPeerSession *session)
 	return !rp_link_is_open(session->link) && session->link->was_cut;
 }
 
-bool
-rp_peer_session_speaks(const RpPeerSession *session, uint8 version)
-{
-	return session->link->session.protocol >= version;
-}
-
 /* Let the running request fail after timeout_ms without progress from now on. */
 static void
 timeout_set(RpPeerSession *session, int64 timeout_ms)

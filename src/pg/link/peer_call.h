@@ -82,8 +82,6 @@ void rp_peer_session_watch(RpPeerSession *session, bool (*is_lost)(void *arg), v
 bool rp_peer_session_is_open(RpPeerSession *session);
 /* Return whether the session has failed because its connection broke, and not by an error. */
 bool rp_peer_session_was_cut(const RpPeerSession *session);
-/* Return whether an open session has at least this protocol version. */
-bool rp_peer_session_speaks(const RpPeerSession *session, uint8 version);
 
 /* The result of waiting for the next reply to a request. */
 typedef enum RpPeerReply

@@ -54,7 +54,7 @@ rp_exchange_snapshot_release(void)
 bytea *
 rp_exchange_seal(RpNode *node, const void *plain, size_t plain_length)
 {
-	P2pBlock packed = rp_pack(&rp_peer_packing, &rp_peer_session, plain, plain_length);
+	P2pBlock packed = rp_pack(&rp_peer_packing, plain, plain_length);
 	size_t capacity = p2p_session_frame_size(&rp_peer_session, packed.length);
 	bytea *reply;
 	size_t length;

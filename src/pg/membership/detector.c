@@ -128,14 +128,14 @@ rp_detector_needs_relays(RpNode *node)
 }
 
 P2pRelays
-rp_detector_relays(RpNode *node, int slot, uint8 protocol)
+rp_detector_relays(RpNode *node, int slot)
 {
 	bool is_connected;
 
 	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	is_connected = node->contacts->members[slot].connected;
 	LWLockRelease(&node->contacts->lock);
-	if (protocol < P2P_PROTOCOL_DELTAS || !is_connected)
+	if (!is_connected)
 		return P2P_RELAYS_ALL;
 	return rp_detector_needs_relays(node) ? P2P_RELAYS_SOME : P2P_RELAYS_NONE;
 }

@@ -51,7 +51,7 @@ bool rp_detector_is_suspected(RpNode *node);
  */
 bool rp_detector_needs_relays(RpNode *node);
 /* Return P2pGossip.relays for a message to the member in slot, in a session of this version. */
-P2pRelays rp_detector_relays(RpNode *node, int slot, uint8 protocol);
+P2pRelays rp_detector_relays(RpNode *node, int slot);
 
 /*
  * Fill gossip->suspicions, for an outgoing message, with the members that are suspected to be down.

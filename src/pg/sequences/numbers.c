@@ -60,7 +60,7 @@ typedef struct NumbersLog
 	uint32 nnodes;
 	P2pOrigin *nodes;
 	P2pNumberOwner *owners;
-	P2pNumberPeer *peers; /* is_down and is_old are set only by peers_observe() */
+	P2pNumberPeer *peers; /* is_down is set only by peers_observe() */
 	int64 *transfer;      /* serial of the last gift or admission */
 	uint32 *given_to;     /* by the last gift */
 	int64 *gift;          /* serial of the last gift */
@@ -243,7 +243,7 @@ log_group(const NumbersLog *log)
 }
 
 /*
- * Add to the log which members are down or run 0.1.0. A node that has just started or joined has
+ * Add to the log which members are down. A node that has just started or joined has
  * not heard of all members yet. They count as down only if unheard_are_down is set.
  */
 static void
@@ -256,8 +256,6 @@ peers_observe(RpNode *node, NumbersLog *log, bool unheard_are_down)
 		if (slot <= RP_SELF)
 			continue;
 		LWLockAcquire(&node->contacts->lock, LW_SHARED);
-		log->peers[i].is_old = node->contacts->members[slot].reads != 0 &&
-							   node->contacts->members[slot].reads < P2P_PROTOCOL_NUMBER_REQUESTS;
 		log->peers[i].is_down =
 			unheard_are_down && node->contacts->swim.members[slot].state == P2P_SWIM_DEAD;
 		LWLockRelease(&node->contacts->lock);

@@ -9,7 +9,6 @@
 #include "p2p_hubs.h"
 
 #include "link/linkage.h"
-#include "node/status/protocol.h"
 #include "query/catalog.h"
 #include "spokes/rules.h"
 #include "support/quorum.h"
@@ -77,10 +76,6 @@ rp_hubs_judge(RpNode *node, const char *name, const char *dsn, bool joins)
 
 	if (!p2p_dsn_split(dsn, &split) || !split.is_spoke)
 		return NULL;
-	if (rp_protocol_group(node) < P2P_PROTOCOL_SPOKES)
-		return reason("Spokes need replp2p 0.2.0 on all members. "
-					  "These have not said that they are updated: ",
-					  rp_members_not_updated(node, P2P_PROTOCOL_SPOKES), ".");
 	LWLockAcquire(&node->lock, LW_SHARED);
 	strlcpy(sponsor, node->members[RP_SELF].name, sizeof(sponsor));
 	LWLockRelease(&node->lock);

@@ -68,8 +68,6 @@ rp_set_conflict_handler(PG_FUNCTION_ARGS)
 				errhint("Call replp2p.set_conflict_handler('table', 'custom', 'function(t, t, "
 						"replp2p.conflict)')."));
 
-	if (kind == RP_BY_COLUMN)
-		rp_protocol_required(node, P2P_PROTOCOL_BY_COLUMN, "handler by_column");
 	if (kind == RP_CUSTOM)
 		function = PG_GETARG_OID(2);
 	if (kind == RP_CUSTOM) /* rp_rule_set() refuses a function that does not exist */

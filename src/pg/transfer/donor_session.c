@@ -567,8 +567,7 @@ transaction_begin(RpJoin *join, const char *snapshot, uint32 lock_wait_ms)
 	join->seen_xmin = rp_join_number(rows, 0, RP_LIST_BEGIN_XMIN);
 	join->may_copy_all = rp_join_bool(rows, 0, RP_LIST_BEGIN_IS_JOINING);
 	join->requests.lock_wait_ms = lock_wait_ms;
-	join->requests.can_ask_ahead =
-		join->may_copy_all && rp_peer_session_speaks(join->donor, P2P_PROTOCOL_RESUMING);
+	join->requests.can_ask_ahead = join->may_copy_all;
 }
 
 void

@@ -66,7 +66,6 @@
 #include "node/names.h"
 #include "node/progress/progress.h"
 #include "node/status/faults.h"
-#include "node/status/protocol.h"
 #include "node/workers/worker.h"
 #include "server/compat_slots.h"
 #include "wal/barrier.h"
@@ -84,7 +83,6 @@ bool
 rp_batch_note(RpNode *node, int slot, uint64 opened, uint64 last_seq, const P2pBlock *bytes)
 {
 	RpOriginProgress *progress = &node->progress->origins[slot];
-	bool may_pack = rp_protocol_group(node) >= P2P_PROTOCOL_PACKING;
 	bool same;
 
 	Assert(rp_worker_is(RP_WORKER_APPLY));
@@ -95,7 +93,7 @@ rp_batch_note(RpNode *node, int slot, uint64 opened, uint64 last_seq, const P2pB
 		progress->noted_seq = Max(progress->noted_seq, last_seq);
 	rp_progress_write_end(node);
 	if (same)
-		rp_wal_note_batch(bytes->bytes, (uint32) bytes->length, may_pack);
+		rp_wal_note_batch(bytes->bytes, (uint32) bytes->length);
 	LWLockRelease(&node->progress->notes_lock);
 	return same;
 }

@@ -117,10 +117,10 @@ rp_wal_note_commit_group(RpWalNoteKind kind, const void *bytes, uint32 length)
 
 /* Most of a wide row's batch is the description of its table, which LZ4 shrinks to a third. */
 void
-rp_wal_note_batch(const void *batch, uint32 length, bool may_pack)
+rp_wal_note_batch(const void *batch, uint32 length)
 {
 	char packed[RP_WAL_NOTE_MAX_BATCH];
-	int size = may_pack && length >= PACK_FROM
+	int size = length >= PACK_FROM
 				   ? LZ4_compress_default(batch, packed, (int) length, (int) length - 1)
 				   : 0;
 

@@ -89,9 +89,9 @@ rp_wal_note_takes(const P2pBatch *batch)
 void rp_floor_raise(RpNode *node, P2pStamp stamp);
 /*
  * Insert a note with a whole batch into the WAL. The WAL is not flushed. `length` must not exceed
- * RP_WAL_NOTE_MAX_BATCH. may_pack: this node cannot return to a release without PACKED_BATCH.
+ * RP_WAL_NOTE_MAX_BATCH.
  */
-void rp_wal_note_batch(const void *batch, uint32 length, bool may_pack);
+void rp_wal_note_batch(const void *batch, uint32 length);
 /* Return the batch in a note, which is valid until the next call. bytes is NULL if it has none. */
 P2pBlock rp_wal_note_batch_of(const RpWalNote *note);
 /*

@@ -57,7 +57,6 @@ rp_take_back_database(RpJoin *join, const RpRewindCommands *commands)
 {
 	const char *name = quote_identifier(get_database_name(MyDatabaseId));
 	const RpJoinRows *objects = rp_join_list(join, P2P_COPY_OBJECTS);
-	/* a sponsor of 0.1.0 sends neither */
 	const char *options = text_after(objects, RP_LIST_OBJECT_ADDRESS, RP_LIST_DATABASE_OPTIONS);
 	const char *comment = text_after(objects, RP_LIST_OBJECT_ADDRESS, RP_LIST_DATABASE_COMMENT);
 	RpArg xid = rp_arg_text(psprintf(UINT64_FORMAT, commands->first_xid));

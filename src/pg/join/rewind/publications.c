@@ -30,16 +30,14 @@
 
 /*
  * $1: the sponsor's objects. $2: the publications that commands have changed. $3: the keys of the
- * objects that they have created, dropped or renamed. A sponsor of 0.1.0 lists no publications, and
- * no options of its database either.
+ * objects that they have created, dropped or renamed.
  */
 /* clang-format off */
 static const char commands_sql[] =
 	"WITH there (pubname, relation, command) AS MATERIALIZED (SELECT j ->> 0, j ->> 1, j ->> 2"
 	"  FROM (SELECT substr(o, length('" RP_LIST_PUBLICATION "') + 1)::json"
 	"   FROM unnest($1::text[]) o WHERE o ^@ '" RP_LIST_PUBLICATION "' OFFSET 0) l (j)),"
-	" changed AS (SELECT unnest($2::text[]) AS pubname"
-	"  WHERE EXISTS (SELECT FROM unnest($1::text[]) o WHERE o ^@ '" RP_LIST_DATABASE_OPTIONS "'))"
+	" changed AS (SELECT unnest($2::text[]) AS pubname)"
 	" SELECT ARRAY(SELECT command FROM ("
 	"  SELECT 1, format('DROP PUBLICATION IF EXISTS %I', pubname) FROM changed"
 	"  UNION ALL SELECT 2 + (relation IS NOT NULL)::int, command FROM there"

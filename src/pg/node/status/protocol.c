@@ -91,8 +91,9 @@ rp_protocol_agree(RpNode *node)
 	LWLockRelease(&node->lock);
 }
 
-char *
-rp_members_not_updated(RpNode *node, uint8 version)
+/* Return the names of the members that have not said that they read a version, as "a, b". */
+static char *
+members_not_updated(RpNode *node, uint8 version)
 {
 	StringInfo names = makeStringInfo();
 
@@ -156,7 +157,7 @@ rp_protocol_required(RpNode *node, uint8 version, const char *feature)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("%s needs protocol version %d on all members", feature, version),
 					errdetail("These have not said that they are updated: %s.",
-							  rp_members_not_updated(node, version)),
+							  members_not_updated(node, version)),
 					errhint("Update replp2p there, and run ALTER EXTENSION replp2p UPDATE."));
 		rp_pause(AGREEMENT_POLL_MS, RP_WAIT_PEER);
 	}

@@ -31,8 +31,6 @@ uint8 rp_protocol_group(RpNode *node);
  * the gossip worker calls this.
  */
 void rp_protocol_agree(RpNode *node);
-/* Return the names of the members that have not said that they read a version, as "a, b". */
-char *rp_members_not_updated(RpNode *node, uint8 version);
 /* Return whether the group uses a version. A node that has just started or joined waits to know. */
 bool rp_protocol_reached(RpNode *node, uint8 version);
 /* ERROR unless the group uses a version that `feature` needs. This can wait for some seconds. */

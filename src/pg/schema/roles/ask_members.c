@@ -14,8 +14,6 @@
  * that is down does not answer. If it has an unrelated role of the name, its apply worker stops
  * later (roles.c: rp_roles_guard()).
  *
- * A member with protocol version 1 always passes the request on.
- *
  * The answer has for each member: 16 bytes id; its name and its database as values; u32 flags; u32
  * privilege level.
  */
@@ -157,22 +155,18 @@ static List *
 leading_on_find(const List *calls, Asking *asking)
 {
 	List *leading_on = NIL;
-	List *current = NIL;
+	List *connected = NIL;
 	const ListCell *cell;
 
 	foreach(cell, calls)
 	{
 		RpPeerCall *call = lfirst(cell);
 
-		if (call->session == NULL)
-			continue;
-		if (rp_peer_session_speaks(call->session, P2P_PROTOCOL_AT_ONCE))
-			current = lappend(current, call);
-		else
-			leading_on = lappend(leading_on, call);
+		if (call->session != NULL)
+			connected = lappend(connected, call);
 	}
-	members_ask(current, P2P_COMPARE_OWN_ROLE, asking);
-	foreach(cell, current)
+	members_ask(connected, P2P_COMPARE_OWN_ROLE, asking);
+	foreach(cell, connected)
 	{
 		List *own = answers_read(lfirst(cell));
 
