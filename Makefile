@@ -179,6 +179,7 @@ demo-stop:
 
 deb:
 	@contrib/dev/install-deps build-essential debhelper postgresql-server-dev-all
+	@contrib/dev/install-deps "$$(contrib/dev/compiler --package)"
 	@contrib/debian/build
 
 # of the last commit, since PGXN wants what is under version control
@@ -245,8 +246,20 @@ $(FOLDERS):
 	@$(MKDIR_P) $@
 endif
 
-# C23, under the name that GCC 12 knows, too. The server's headers of version 15 are no valid C23.
-override CFLAGS += -std=gnu2x
+# The server's own compiler can be too old. CC=... on the command line chooses another one.
+ifneq ($(origin CC),command line)
+CC := $(shell $(TOP)contrib/dev/compiler)
+ifeq ($(CC),)
+$(error no compiler for C23 was found)
+endif
+endif
+# The server's options are those of its own compiler.
+ifneq ($(findstring clang,$(CC)),)
+override CFLAGS += -Wno-unknown-warning-option -Wno-ignored-optimization-argument
+endif
+
+# The server's headers of version 15 are no valid C23.
+override CFLAGS += -std=gnu23
 ifeq ($(MAJORVERSION),15)
 $(PG_OBJS) $(PRECOMPILED).gch: private override CFLAGS += -std=gnu17
 endif
@@ -268,7 +281,6 @@ $(CLI): $(CLI_OBJS) src/core/p2p_hubs.o src/core/p2p_version.o
 	$(CC) $(CFLAGS) -pthread $^ -L$(pkglibdir) $(LDFLAGS) $(LDFLAGS_EX) \
 		-lpgfeutils -lpgcommon -lpgport -lpq -lmicrohttpd -lsodium -lm -o $@
 src/cli/files.o: $(wildcard $(TOP)src/cli/queries/* $(TOP)src/cli/console/*)
-src/cli/files.o: private override CPPFLAGS += -DSOURCES='"$(TOP)"'
 
 install: install-cli
 uninstall: uninstall-cli

@@ -5,7 +5,7 @@
 #
 # src/core is compiled here again: the fuzzer wants its own instrumentation.
 
-CC = gcc
+CC := $(shell ../../contrib/dev/compiler)
 CLANG = clang
 TOP := ../..
 CORE := $(TOP)/src/core
@@ -15,7 +15,7 @@ RUNS = 0
 
 CORE_SOURCES := $(sort $(wildcard $(CORE)/*.c))
 DECODERS := decoders.c $(wildcard decode_*.c)
-CFLAGS = -std=gnu2x -g -O1 -fno-omit-frame-pointer -Wall -Wextra -Wmissing-prototypes -Werror -I$(CORE)
+CFLAGS = -std=gnu23 -g -O1 -fno-omit-frame-pointer -Wall -Wextra -Wmissing-prototypes -Werror -I$(CORE)
 SANITIZE = -fsanitize=address,undefined -fno-sanitize-recover=all
 LIBS = -lsodium -llz4
 HEADERS := decoders.h $(wildcard $(CORE)/*.h)

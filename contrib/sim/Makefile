@@ -24,13 +24,13 @@
 #
 # The Makefile at the top has goals sim, sim-plants, sim-parallel and sim-gossip for these.
 
-CC = gcc
+CC := $(shell ../../contrib/dev/compiler)
 TOP := ../..
 CORE := $(TOP)/src/core
 BUILD := build
 
-WARNINGS = -Wall -Wextra -Wconversion -Wmissing-prototypes -Werror
-CFLAGS = -std=gnu2x -O2 -g $(WARNINGS) -I$(CORE)
+WARNINGS = -Wall -Wextra -Wconversion -Wmissing-prototypes -Wno-missing-field-initializers -Werror
+CFLAGS = -std=gnu23 -O2 -g $(WARNINGS) -I$(CORE)
 CORE_OBJECTS := $(patsubst $(CORE)/%.c,$(BUILD)/core/%.o,$(sort $(wildcard $(CORE)/*.c)))
 SIM_OBJECTS := $(patsubst %.c,$(BUILD)/sim_objects/%.o,$(sort $(wildcard *.c)))
 EXHAUSTIVE_OBJECTS := $(patsubst exhaustive/%.c,$(BUILD)/exhaustive_objects/%.o,\
@@ -43,7 +43,7 @@ all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/swim $(BUILD
 		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids $(BUILD)/hold
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
-	@$(CC) -std=c2x -O2 -g $(WARNINGS) -MMD -MP -c $< -o $@
+	@$(CC) -std=c23 -O2 -g $(WARNINGS) -MMD -MP -c $< -o $@
 
 $(BUILD)/sim_objects/%.o: %.c Makefile | $(FOLDERS)
 	@$(CC) $(CFLAGS) -MMD -MP -c $< -o $@

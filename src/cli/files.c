@@ -1,36 +1,79 @@
 /*
  * files.c
- *	  Lets the assembler include the files of the folders queries and console.
+ *	  Includes the files of the folders queries and console.
  */
 #include "postgres_fe.h"
 
 #include "files.h"
 
-/* The path of the sources with a slash, if the build is in another directory. */
-#ifndef SOURCES
-#define SOURCES ""
-#endif
+const char check_sql[] = {
+#embed "queries/check.sql" suffix(, 0)
+};
 
-#define EMBED(name, path) \
-	__asm__(".pushsection .rodata\n.global " #name "\n" #name ":\n.incbin \"" SOURCES \
-			"src/cli/" path "\"\n.byte 0\n.popsection")
+const char settings_sql[] = {
+#embed "queries/settings.sql" suffix(, 0)
+};
 
-EMBED(check_sql, "queries/check.sql");
-EMBED(settings_sql, "queries/settings.sql");
-EMBED(schema_sql, "queries/schema.sql");
-EMBED(schema_differences_sql, "queries/schema_differences.sql");
-EMBED(config_sql, "queries/config.sql");
-EMBED(standby_sql, "queries/standby.sql");
-EMBED(hba_sql, "queries/hba.sql");
-EMBED(dependents_sql, "queries/dependents.sql");
-EMBED(join_progress_sql, "queries/join_progress.sql");
-EMBED(report_sql, "queries/report.sql");
-EMBED(summary_sql, "queries/summary.sql");
-EMBED(status_sql, "queries/status.sql");
-EMBED(feeds_sql, "queries/feeds.sql");
-EMBED(metrics_sql, "queries/metrics.sql");
-EMBED(conflicts_sql, "queries/conflicts.sql");
+const char schema_sql[] = {
+#embed "queries/schema.sql" suffix(, 0)
+};
 
-EMBED(console_html, "console/console.html");
-EMBED(console_css, "console/console.css");
-EMBED(console_js, "console/console.js");
+const char schema_differences_sql[] = {
+#embed "queries/schema_differences.sql" suffix(, 0)
+};
+
+const char config_sql[] = {
+#embed "queries/config.sql" suffix(, 0)
+};
+
+const char standby_sql[] = {
+#embed "queries/standby.sql" suffix(, 0)
+};
+
+const char hba_sql[] = {
+#embed "queries/hba.sql" suffix(, 0)
+};
+
+const char dependents_sql[] = {
+#embed "queries/dependents.sql" suffix(, 0)
+};
+
+const char join_progress_sql[] = {
+#embed "queries/join_progress.sql" suffix(, 0)
+};
+
+const char report_sql[] = {
+#embed "queries/report.sql" suffix(, 0)
+};
+
+const char summary_sql[] = {
+#embed "queries/summary.sql" suffix(, 0)
+};
+
+const char status_sql[] = {
+#embed "queries/status.sql" suffix(, 0)
+};
+
+const char feeds_sql[] = {
+#embed "queries/feeds.sql" suffix(, 0)
+};
+
+const char metrics_sql[] = {
+#embed "queries/metrics.sql" suffix(, 0)
+};
+
+const char conflicts_sql[] = {
+#embed "queries/conflicts.sql" suffix(, 0)
+};
+
+const char console_html[] = {
+#embed "console/console.html" suffix(, 0)
+};
+
+const char console_css[] = {
+#embed "console/console.css" suffix(, 0)
+};
+
+const char console_js[] = {
+#embed "console/console.js" suffix(, 0)
+};

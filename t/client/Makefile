@@ -2,11 +2,11 @@
 #
 # contrib/dev/check builds them after the extension, because they are linked with its objects of src/core.
 
-CC = $(or $(RP_CC),gcc)
+CC := $(or $(RP_CC),$(shell ../../contrib/dev/compiler))
 CORE := ../../src/core
 PG_CONFIG ?= pg_config
 
-CFLAGS = -std=c2x -D_GNU_SOURCE -O1 -Wall -Wextra -Werror -I$(CORE) \
+CFLAGS = -std=c23 -D_GNU_SOURCE -O1 -Wall -Wextra -Werror -I$(CORE) \
 	-I$(shell $(PG_CONFIG) --includedir) -I/usr/include/postgresql
 # the objects of the core were compiled with the options of the server
 LIBS = -L$(shell $(PG_CONFIG) --libdir) -lpq -lsodium $(filter -fsanitize=%,$(shell $(PG_CONFIG) --cflags))

@@ -4,13 +4,13 @@
 # is built as C23 with the warnings of the core and under ASan and UBSan, into
 # t/core/build. Nothing of the server is on the include path.
 
-CC = gcc
+CC := $(shell ../../contrib/dev/compiler)
 TOP := ../..
 CORE := $(TOP)/src/core
 BUILD := build
 
-CORE_CFLAGS = -std=c2x -g -O1 -fno-omit-frame-pointer \
-	-Wall -Wextra -Wconversion -Wmissing-prototypes -Werror
+CORE_CFLAGS = -std=c23 -g -O1 -fno-omit-frame-pointer \
+	-Wall -Wextra -Wconversion -Wmissing-prototypes -Wno-missing-field-initializers -Werror
 SANITIZE = -fsanitize=address,undefined -fno-sanitize-recover=all
 LIBS = -lcmocka -lsodium
 

@@ -9,8 +9,12 @@ package Plants;
 use strict;
 use warnings;
 
-use File::Basename qw(basename);
+use Cwd qw(abs_path);
+use File::Basename qw(basename dirname);
 use File::Path qw(make_path);
+
+my $CHOOSER = abs_path(dirname(__FILE__) . '/../../dev/compiler');
+chomp(my $COMPILER = qx{$CHOOSER});
 
 # Write a file, and compile it if it is a C file.
 sub _compile
@@ -20,7 +24,7 @@ sub _compile
 	open(my $file, '>', $name) or die "$name: $!\n";
 	print $file $text;
 	close($file);
-	system(qw(gcc -O2 -w -DNDEBUG -DP2P_MAX_VOIDS=1 -DP2P_LOCK_BUCKETS=2), "-DP2P_MAX_MEMBERS=$members", '-c', $name) == 0 or die "$name does not compile\n" if $name =~ /\.c$/;
+	system($COMPILER, qw(-std=gnu23 -O2 -w -DNDEBUG -DP2P_MAX_VOIDS=1 -DP2P_LOCK_BUCKETS=2), "-DP2P_MAX_MEMBERS=$members", '-c', $name) == 0 or die "$name does not compile\n" if $name =~ /\.c$/;
 }
 
 sub run
@@ -41,7 +45,7 @@ sub run
 
 		($planted =~ s/$pattern/$wrong/g) == 1 or die "$name: $file does not have this code exactly once\n";
 		_compile('planted.c', $planted, $model{members});
-		system(qw(gcc -o planted planted.o), map { s/c$/o/r } grep { /\.c$/ && $_ ne $file } keys %text) == 0 or die "$name does not link\n";
+		system($COMPILER, qw(-o planted planted.o), map { s/c$/o/r } grep { /\.c$/ && $_ ne $file } keys %text) == 0 or die "$name does not link\n";
 		my ($found) = `./planted 1 $model{seeds}` =~ /^WRONG: (.*)/;
 		print $found ? "ok - $name ($found)\n" : "not ok - $name\n";
 		$missed++ unless $found;

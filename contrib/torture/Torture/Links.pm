@@ -16,6 +16,8 @@ use IO::Handle;
 use IPC::Open2;
 
 my $SOURCE = rel2abs(dirname(__FILE__) . '/../links.c');
+my $CHOOSER = rel2abs(dirname(__FILE__) . '/../../dev/compiler');
+chomp(my $COMPILER = qx{$CHOOSER});
 
 sub new
 {
@@ -25,7 +27,7 @@ sub new
 	my %port = map { $_->name => $_->port } @$clusters;
 	my @pairs = $self->pairs;
 
-	-x $program or system(qw(cc -std=gnu2x -O2 -o), $program, $SOURCE) == 0 or die "could not compile $SOURCE\n";
+	-x $program or system($COMPILER, qw(-std=gnu23 -O2 -o), $program, $SOURCE) == 0 or die "could not compile $SOURCE\n";
 	$self->{pid} = open2(my $answers, my $commands, $program, map { "$_->[0]:$_->[1]:$port{ $_->[1] }" } @pairs);
 	@$self{qw(answers commands)} = ($answers, $commands);
 	foreach (@pairs)
