@@ -454,7 +454,7 @@ CREATE TABLE replp2p.displacing_rows (
 );
 
 -- For tables without a key: the greatest TRUNCATE that has overruled a concurrent transaction
--- (src/pg/apply/keyless.c). A join copies it.
+-- (src/pg/apply/write/keyless.c). A join copies it.
 CREATE TABLE replp2p.truncated_tables (
 	relation regclass PRIMARY KEY,
 	stamp bigint NOT NULL,
@@ -480,7 +480,7 @@ CREATE TABLE replp2p.doubted_tables (
 	has_skipped boolean NOT NULL DEFAULT false	-- a change, while the group had a leader
 );
 
--- New columns for which this node has yet to send values (src/pg/apply/column_values.c).
+-- New columns for which this node has yet to send values (src/pg/apply/write/column_values.c).
 CREATE TABLE replp2p.owed_values (
 	relation regclass NOT NULL,
 	column_number integer NOT NULL,

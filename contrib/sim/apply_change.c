@@ -1,6 +1,6 @@
 /*
  * apply_change.c
- *	  The model of src/pg/apply/key.c: one operation, and the row that exists here. The steps
+ *	  The model of src/pg/apply/write/key.c: one operation, and the row that exists here. The steps
  *	  have the same order as in the server. The head of that file says why.
  */
 #include "apply_change.h"

@@ -31,7 +31,7 @@
  *
  * Called by the apply worker once for each change and key. It holds the lock of the row that it
  * found. If it found none, a local delete that capture has not decoded yet may be the reason.
- * pg/apply/key.c describes how the worker handles this case.
+ * pg/apply/write/key.c describes how the worker handles this case.
  */
 #include "p2p_resolve.h"
 

@@ -1,4 +1,4 @@
-# A large transaction arrives in parts, and apply begins with the first part (src/pg/apply/early.c).
+# A large transaction arrives in parts, and apply begins with the first part (src/pg/apply/choose/early.c).
 # Nothing of it is visible before it is complete. While apply waits for parts, it gives way to a
 # client, to another origin and to an operator. It also gives up if no further part arrives. Then it
 # rolls back without a trace, and applies the transaction when all parts are here. Nothing is lost

@@ -5,9 +5,9 @@
  *
  * usage: added [plants]
  *
- * This models the rules of src/pg/apply/column_values.c. Each node makes up other values. The node
- * that adds the column sends its value with the command. A node that has written the row without
- * knowing the column owes its value, and sends it at any later time.
+ * This models the rules of src/pg/apply/write/column_values.c. Each node makes up other values. The
+ * node that adds the column sends its value with the command. A node that has written the row
+ * without knowing the column owes its value, and sends it at any later time.
  *
  * When everything is applied and nothing is owed:
  *

@@ -16,7 +16,7 @@
  *	  - Only a strict command fails, and twice at most, unless its node restarts or it is repeated
  *		too late.
  *	  - When nothing can happen any more, the migration has ended, and all tables are open. If node
- *0 has died, only strict closures remain.
+ * 0 has died, only strict closures remain.
  *
  * With `plants`, the program makes mistakes on purpose, one at a time, and must find each.
  *

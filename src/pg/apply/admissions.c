@@ -15,7 +15,7 @@
 #include "utils/snapmgr.h"
 
 #include "apply/admissions.h"
-#include "apply/ready.h"
+#include "apply/choose/ready.h"
 #include "membership/membership.h"
 #include "node/progress/leadership.h"
 #include "node/progress/progress.h"

@@ -23,7 +23,7 @@
 #include "p2p_member.h"
 
 #include "apply/start.h"
-#include "apply/stream.h"
+#include "apply/choose/stream.h"
 #include "conflict/displaced.h"
 #include "conflict/handlers.h"
 #include "conflict/indexes.h"

@@ -20,14 +20,14 @@
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "apply/pool.h"
-#include "apply/read_ahead.h"
+#include "apply/group/pool.h"
+#include "apply/group/read_ahead.h"
 #include "pgstat.h"
 #include "utils/timestamp.h"
 
 #include "apply/admissions.h"
-#include "apply/column_values.h"
-#include "apply/ready.h"
+#include "apply/write/column_values.h"
+#include "apply/choose/ready.h"
 #include "apply/upkeep.h"
 #include "conflict/concurrent_rows.h"
 #include "conflict/handlers_follow.h"

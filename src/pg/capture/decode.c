@@ -39,7 +39,7 @@
  *	  LOAD		a whole row, likewise. A TRUNCATE precedes the first one
  *
  * If the table has no key, updates and deletes contain the whole old row (guard/keyless.c).
- * They also contain it if this node has no replica of the table (apply/key.c).
+ * They also contain it if this node has no replica of the table (apply/write/key.c).
  *
  * If the table has counters (set_column_merge), updates and deletes always contain the old key and
  * the old values of the counters. Receivers need the difference between the old and the new value.

@@ -9,7 +9,7 @@
  *
  * The rows of a reloaded table take the same way, because decoding does not see a rewrite.
  *
- * Called by schema/send/outgoing.c and apply/column_values.c.
+ * Called by schema/send/outgoing.c and apply/write/column_values.c.
  */
 #include "postgres.h"
 

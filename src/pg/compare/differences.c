@@ -33,7 +33,7 @@
  * matter when the other pieces are compared. But an update can change the key of a row, and move it
  * from a piece that is still to be compared to a piece that was already compared. No difference
  * moves with the row, because the update is sent with all values of the row, and every node stores
- * these (apply/change.c). contrib/sim/verify tries this in every order of events.
+ * these (apply/write/change.c). contrib/sim/verify tries this in every order of events.
  *
  * Displaced rows. Clients know nothing of them. If a client has written the key of such a row, it
  * counts as changed until apply has processed that write (look.c).

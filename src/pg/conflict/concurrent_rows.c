@@ -24,7 +24,7 @@
  * discarded if the definition of one of its tables changes, because the hashes depend on the
  * columns.
  *
- * Called by apply/keyless.c, in a transaction.
+ * Called by apply/write/keyless.c, in a transaction.
  */
 #include "postgres.h"
 

@@ -36,7 +36,7 @@
  * server, of the extension, or one whose owner here differs from its owner on the author's node
  * (tables/replicated.c). If the table is created here later, by another role, the change does not
  * concern it either. Only the donor of a join passes on the rows of other authors. Updates, deletes
- * and truncates of handler_changes are refused (apply/control.c).
+ * and truncates of handler_changes are refused (apply/write/control.c).
  *
  * Locking. RpNode.handler_changes and handlers_settled tell all processes whether a change may be
  * unsettled. A transaction that adds an entry holds RP_LOCK_HANDLERS in shared mode until it

@@ -11,22 +11,22 @@
  *
  * The column unsent is set while an entry waits for acknowledge_conflicts(), and no such entry is
  * removed. Besides the replaced rows, these are the rows that a DROP or TRUNCATE had not seen
- * (apply/lost_rows.c). Their message is the name of the table, by which health() counts them. A row
- * of a dropped table has no relation, so that only roles which may read everything see it.
+ * (apply/write/lost_rows.c). Their message is the name of the table, by which health() counts them.
+ * A row of a dropped table has no relation, so that only roles which may read everything see it.
  *
  * The column relationship compares the incoming change with the version that it met here. It is
  * "concurrent" if the origin of the change had not seen that version, otherwise "after". It cannot
  * be "before", because delivery is causal: no version here has the incoming change in its past. Two
  * changes of one key are a conflict only if they are concurrent. Two rows that conflict in a unique
- * value are recorded with either relationship. Skipped changes, which apply/failed_changes.c
+ * value are recorded with either relationship. Skipped changes, which apply/fail/failed_changes.c
  * records, have no relationship. Nor do rows that a join has replaced
  * (join/differences/differences.c).
  *
  * Images are built as the owner of the table, because casts from its types to json may run any
  * user's functions. Only the insertion into the history runs as the owner of the extension.
  *
- * Called by apply/key.c, tracked.c and unique.c, within the transaction that is being applied, and
- * by a join.
+ * Called by apply/write/key.c, tracked.c and unique.c, within the transaction that is being
+ * applied, and by a join.
  */
 #include "postgres.h"
 

@@ -4,7 +4,7 @@
  *	  its own. The row becomes the result of all versions in the key's set.
  *
  * In other tables, the version of a row is that of the transaction that wrote it, and one
- * comparison decides (apply/key.c). Here a row may be made from several versions. The key set
+ * comparison decides (apply/write/key.c). Here a row may be made from several versions. The key set
  * (key_set.h) knows them, and the row is always a function of the set:
  *
  *	handler				the row is
@@ -32,7 +32,7 @@
  *    (contrib/sim) shows that apply would then have to remember, even across a crash, which
  *    versions the row still lacks.
  *
- * Called by apply/key.c and apply/change.c as the table's owner.
+ * Called by apply/write/key.c and apply/write/change.c as the table's owner.
  */
 #include "postgres.h"
 

@@ -37,8 +37,8 @@
  * in which a node meets three transactions, so the table is marked as possibly different
  * (unverified.c).
  *
- * Called by apply/key.c, apply/keyless.c, tracked.c and displaced_follow.c, always as the table's
- * owner.
+ * Called by apply/write/key.c, apply/write/keyless.c, tracked.c and displaced_follow.c, always as
+ * the table's owner.
  */
 #include "postgres.h"
 

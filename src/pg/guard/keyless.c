@@ -2,9 +2,9 @@
  * keyless.c
  *	  Lets updates and deletes in tables without a key write their old rows to the WAL.
  *
- * Other nodes find such a row by all its values (apply/keyless.c). So the replica identity of the
- * tables of a statement is overridden while it runs (server/replica_identity.c). If an override is
- * lost, the statement fails.
+ * Other nodes find such a row by all its values (apply/write/keyless.c). So the replica identity of
+ * the tables of a statement is overridden while it runs (server/replica_identity.c). If an override
+ * is lost, the statement fails.
  *
  * A subscription does not use the executor. So its commit fails if it has updated or deleted rows
  * of such a table. It tries again, and succeeds when the table has REPLICA IDENTITY FULL.

@@ -8,7 +8,7 @@
  * replp2p.applied_vector. So rows and progress still commit together, and standbys and backups have
  * both. After a crash, the replication origin of C is at 8, but the vector says 9.
  *
- * Written by apply/commit.c. Read when the members are loaded, and when a node joins again.
+ * Written by apply/group/commit.c. Read when the members are loaded, and when a node joins again.
  */
 #include "postgres.h"
 

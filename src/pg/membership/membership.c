@@ -49,7 +49,7 @@
  *	  - A name that it introduces is a valid node name, and frozen_seq is not negative.
  *	  - A role change is not dated far in the future, where no later change could replace it.
  *
- * Updates, deletes and truncates of this table are refused from everybody (apply/control.c).
+ * Updates, deletes and truncates of this table are refused from everybody (apply/write/control.c).
  *
  * Slots are assigned under RP_LOCK_MEMBERS in exclusive mode, because apply and a
  * backend that serves a join may both register members.

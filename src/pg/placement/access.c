@@ -291,7 +291,7 @@ change_prepare(Relation rel, ItemPointer ctid, TupleTableSlot *slot)
 	return moves;
 }
 
-/* Let a call of the heap write the whole old row to the WAL, for the holders: apply/key.c. */
+/* Let a call of the heap write the whole old row to the WAL, for the holders: apply/write/key.c. */
 #define WITH_OLD_ROW(rel, call) \
 	do \
 	{ \

@@ -17,7 +17,7 @@
  *
  * A change of another node that arrives after step 2 is concurrent. Apply does not wait for the
  * keys of a shell, so the versions do not show that. The holder detects the conflict by comparing
- * the old row (apply/key.c).
+ * the old row (apply/write/key.c).
  */
 #include "postgres.h"
 

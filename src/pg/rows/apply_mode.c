@@ -3,7 +3,7 @@
  *	  The ways in which a transaction of another node is applied, and what each of them may do.
  *
  * Code asks this table by rp_apply_may(), and never compares a mode. So a new mode needs a row
- *here, and a place that chooses it: see apply/commit.c.
+ * here, and a place that chooses it: see apply/group/commit.c.
  */
 #include "postgres.h"
 

@@ -13,14 +13,14 @@
  */
 typedef enum RpApplyMode
 {
-	RP_APPLY_ALONE = 0,       /* the apply worker has a local transaction for it */
-	RP_APPLY_CAREFUL,         /* likewise after a failure, so that an error names its change */
-	RP_APPLY_EARLY,           /* alone, but some of its parts have not arrived (apply/early.c) */
+	RP_APPLY_ALONE = 0, /* the apply worker has a local transaction for it */
+	RP_APPLY_CAREFUL,   /* likewise after a failure, so that an error names its change */
+	RP_APPLY_EARLY,     /* alone, but some of its parts have not arrived (apply/choose/early.c) */
 	RP_APPLY_EARLY_CAREFUL,   /* both */
-	RP_APPLY_GROUPED,         /* in a commit group of the apply worker (apply/commit.c) */
+	RP_APPLY_GROUPED,         /* in a commit group of the apply worker (apply/group/commit.c) */
 	RP_APPLY_GROUPED_CAREFUL, /* likewise, before a transaction that has failed */
-	RP_APPLY_PARALLEL,        /* in a commit group of a parallel worker (apply/parallel.c) */
-	RP_APPLY_LARGE,           /* alone in a parallel worker (apply/large_worker.c) */
+	RP_APPLY_PARALLEL,        /* in a commit group of a parallel worker (apply/group/parallel.c) */
+	RP_APPLY_LARGE,           /* alone in a parallel worker (apply/group/large_worker.c) */
 	RP_APPLY_LARGE_EARLY,     /* likewise, but some of its parts have not arrived */
 	RP_APPLY_RETURNING,       /* no transaction: apply brings displaced rows back */
 	RP_APPLY_MODES

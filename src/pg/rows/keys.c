@@ -3,8 +3,8 @@
  *	  The functions of a key's columns, and keys that a schema change has replaced.
  *
  * While rows can arrive that were written under a former key, apply must find and compare rows by
- * it (apply/former_key.c). schema/late_rows/translate.c notes these keys here when it reads the
- * schema changes.
+ * it (apply/write/former_key.c). schema/late_rows/translate.c notes these keys here when it reads
+ * the schema changes.
  *
  * Called by map_build.c, and by everything that compares or hashes former keys.
  */

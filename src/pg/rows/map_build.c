@@ -348,7 +348,7 @@ map_key(RpRelationMap *map, Relation rel, bool other_key)
 	map->nkeys = 0;
 	if (!map->has_key && (map->for_reading || !map->key_was_sent))
 		return;
-	/* the table has lost its key: apply/former_key.c */
+	/* the table has lost its key: apply/write/former_key.c */
 	if (!map->has_key && other_key && rp_relation_key(rel) == NULL)
 		return;
 	if (!map->has_key)

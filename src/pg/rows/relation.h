@@ -72,7 +72,7 @@ typedef struct RpOpenRelation
 	IndexScanDesc scan;
 	MemoryContext scan_memory; /* everything that the index allocates for the scan */
 	SnapshotData dirty;        /* dirty snapshot for the scan on the key's index */
-	/* Slots for rows that are stored together (apply/run.c); created when first needed. */
+	/* Slots for rows that are stored together (apply/write/run.c); created when first needed. */
 	TupleTableSlot **run;
 	/*
 	 * OIDs of the indexes of all unique and exclusion constraints that are checked immediately,

@@ -81,7 +81,7 @@ typedef struct RpRelationMap
 {
 	bool stale;           /* the table may have changed, so the next lookup builds a new map */
 	bool for_reading;     /* the map was made by rp_relation_map_for_reading() */
-	int simplicity;       /* cache of apply/simple.c; 0 until it is needed */
+	int simplicity;       /* cache of apply/group/simple.c; 0 until it is needed */
 	P2pRelation remote;   /* the origin's description, with its own copy of the columns */
 	Oid relid;            /* the local table; InvalidOid if it does not exist */
 	Oid owner;            /* the table's owner */
@@ -98,7 +98,8 @@ typedef struct RpRelationMap
 	bool key_was_sent;          /* the table had a key on the origin */
 	struct RpRowHasher *hasher; /* cache for rp_row_values_hash(); NULL until it is needed */
 	Oid key_index;              /* the local unique index on the key's columns */
-	/* the origin identified rows by a key that has since been replaced (apply/former_key.c) */
+	/* the origin identified rows by a key that has since been replaced (apply/write/former_key.c)
+	 */
 	bool by_former_key;
 	uint64 former_keys; /* rp_former_keys_version() when the map was built */
 	int nkeys;
@@ -124,7 +125,7 @@ typedef struct RpRelationMap
 	struct RpConversion **fill_conversions;
 	/*
 	 * Number of further inserts that must look for an existing row first, because a recent insert
-	 * has found its key in use (apply/key.c).
+	 * has found its key in use (apply/write/key.c).
 	 */
 	int insert_lookups;
 	struct RpOpenRelation *kept; /* executor state that the next transaction can reuse, or NULL */

@@ -1,6 +1,6 @@
 /*
  * row.c
- *	  Finds, locks, inserts, updates and deletes single rows, as apply/key.c decides.
+ *	  Finds, locks, inserts, updates and deletes single rows, as apply/write/key.c decides.
  *
  * The functions work on the tuple slots of an RpOpenRelation. For example, an update sets the price
  * of item 7 to 12, and this node's table has a further column, note:
@@ -204,7 +204,7 @@ is_stored_already(const RpOpenRelation *open, int a)
  * local row), or defaults if base is NULL.
  *
  * An unchanged TOAST value that was not sent keeps its local value (capture/decode_toast.c). So
- * does a dropped column, and apply/dropped_values.c relies on that.
+ * does a dropped column, and apply/write/dropped_values.c relies on that.
  */
 void
 rp_row_build(RpOpenRelation *open, TupleTableSlot *base)
@@ -259,7 +259,7 @@ void
 rp_row_validate(RpOpenRelation *open)
 {
 	nulls_check(open);
-	/* queries would not find such a row; apply/partition.c has routed only the sent row */
+	/* queries would not find such a row; apply/write/partition.c has routed only the sent row */
 	if (open->rel->rd_rel->relispartition &&
 		!ExecPartitionCheck(open->result, open->store, open->estate, false))
 		ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),

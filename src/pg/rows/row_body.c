@@ -12,7 +12,7 @@
  * Otherwise it is text, written under the fixed settings of a worker.
  *
  * Decoding compares the columns with those of the open table. It does not use a relation map, as
- * apply/stream.c does, because a dropped column would be an error there.
+ * apply/choose/stream.c does, because a dropped column would be an error there.
  */
 #include "postgres.h"
 

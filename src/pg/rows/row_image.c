@@ -2,8 +2,8 @@
  * row_image.c
  *	  Images of rows: as jsonb, and as exact pairs of column name and text.
  *
- * conflict/history.c, conflict/siblings.c and apply/failed_changes.c create them. revert_conflict()
- * reads them.
+ * conflict/history.c, conflict/siblings.c and apply/fail/failed_changes.c create them.
+ * revert_conflict() reads them.
  */
 #include "postgres.h"
 

@@ -6,7 +6,7 @@
  * owner as which the checks of domains could run, and types that can contain a domain are not
  * decoded. Their values travel as text, which is all that an image needs.
  *
- * Called by apply/lost_rows.c and apply/dropped_values.c.
+ * Called by apply/write/lost_rows.c and apply/write/dropped_values.c.
  */
 #include "postgres.h"
 

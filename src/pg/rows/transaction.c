@@ -5,7 +5,7 @@
  * The commit record has the seq and stamp of the transaction that is applied, as the progress of
  * its replication origin. So the progress commits together with the rows.
  *
- * Called by apply/commit.c, and by conflict/displaced_follow.c when it brings rows back.
+ * Called by apply/group/commit.c, and by conflict/displaced_follow.c when it brings rows back.
  */
 #include "postgres.h"
 

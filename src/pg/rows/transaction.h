@@ -30,7 +30,8 @@ typedef struct RpApplyTransaction
 	uint64 changes;
 	uint64 conflicts;
 	bool membership_changed;
-	/* a schema change was applied since the last rp_stream_tables_changed() (apply/commit.c) */
+	/* a schema change was applied since the last rp_stream_tables_changed() (apply/group/commit.c)
+	 */
 	bool schema_changed;
 	bool is_migration; /* the transaction has applied a schema change */
 	List *revalued; /* OIDs of the tables in which the transaction has set values of a new column */
@@ -40,8 +41,8 @@ typedef struct RpApplyTransaction
 	uint32 streak;       /* number of consecutive inserts into the table streak_of */
 	const RpOpenRelation *streak_of;
 	/*
-	 * Buffered inserts are being stored (apply/run.h), so an error is not caused by the last change
-	 * that was read.
+	 * Buffered inserts are being stored (apply/write/run.h), so an error is not caused by the last
+	 * change that was read.
 	 */
 	bool storing_run;
 	/*
@@ -51,7 +52,8 @@ typedef struct RpApplyTransaction
 	const RpCommitGroupNote *commit_group;
 	/* in a parallel worker: the key of the last change; zero in a table without a key */
 	RpKeyHash key_hash;
-	/* the change also stands for skipped updates, or could miss some (apply/commit_group.c) */
+	/* the change also stands for skipped updates, or could miss some (apply/group/commit_group.c)
+	 */
 	bool supersedes;
 } RpApplyTransaction;
 

@@ -4,8 +4,8 @@
  *
  * The origin of ADD COLUMN ... serial numbers its rows from 1, and sends these values. Other nodes
  * run the command, too. A row that the origin did not have keeps the value that its writer
- * computes then (apply/column_values.c). That must be a value of the writer's own, and one that
- * the origin does not use later in the same transaction.
+ * computes then (apply/write/column_values.c). That must be a value of the writer's own, and one
+ * that the origin does not use later in the same transaction.
  *
  * So the origin announces its new sequences before the command. All of them count, because a
  * default can call any function. Apply looks up their furthest positions in the rest of the

@@ -1,7 +1,7 @@
 /*
  * failed.c
  *	  retry_failed() and skip_failed(): SQL functions for transactions that the apply worker cannot
- *	  apply (apply/failed_changes.c).
+ *	  apply (apply/fail/failed_changes.c).
  *
  * skip_failed() also ends the build of an index or view (schema/run/pending.c).
  *
@@ -22,7 +22,7 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
-#include "apply/failed_changes.h"
+#include "apply/fail/failed_changes.h"
 #include "membership/setup.h"
 #include "node/lifecycle/at_commit.h"
 #include "node/shmem.h"

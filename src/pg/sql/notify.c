@@ -4,8 +4,8 @@
  *
  * The server notifies the listeners of this node as usual. The session also keeps a list. Before
  * the commit, it inserts each entry into replp2p.sent_notifications, and deletes it at once. Other
- * nodes get the inserts with the transaction (apply/notifications.c). Nothing is written earlier,
- * because a notification is also allowed during a parallel query.
+ * nodes get the inserts with the transaction (apply/write/notifications.c). Nothing is written
+ * earlier, because a notification is also allowed during a parallel query.
  *
  * No notification is refused. On a node that accepts no writes, it stays local.
  *
@@ -28,7 +28,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "apply/notifications.h"
+#include "apply/write/notifications.h"
 #include "guard/writes.h"
 #include "node/subjects/fast_path.h"
 #include "node/workers/worker.h"

@@ -5,7 +5,7 @@
  * The server has such a list for each transaction, but does not show it. Subtransactions are
  * numbered in the order in which they begin, so a rollback removes only the end of a list.
  *
- * Called by sql/notify.c and apply/notifications.c.
+ * Called by sql/notify.c and apply/write/notifications.c.
  */
 #include "postgres.h"
 

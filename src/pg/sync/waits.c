@@ -21,7 +21,7 @@
  *	  apply -> client, which waits for a lock -> commit, which waits for other nodes
  *
  * The sync worker calls this repeatedly while commits wait (sync.c). Apply waits for a lock for
- * some time before it gives up and tries again (apply/commit.c), so one of the calls finds it
+ * some time before it gives up and tries again (apply/group/commit.c), so one of the calls finds it
  * waiting.
  */
 #include "postgres.h"

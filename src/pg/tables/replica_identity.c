@@ -5,7 +5,7 @@
  * Keys. The key of a table is its replica identity index, or its primary key under REPLICA
  * IDENTITY FULL. A key with a generated column is not usable, because generated columns are not
  * sent. A key WITHOUT OVERLAPS is not usable either, since its index has no order. Without a usable
- * key, all values of a row identify it (apply/keyless.c).
+ * key, all values of a row identify it (apply/write/keyless.c).
  *
  * Types. A column is sent in binary if its type (the base type of a domain, the element type of an
  * array) is a base type that has the same oid on every server, and whose bytes mean the same

@@ -21,7 +21,8 @@
 #define RP_SENT_NOTIFICATIONS "sent_notifications"
 #define RP_SENT_SEQUENCE_MARKS "sent_sequence_marks"
 
-/* A row of one of these tables is a control message (apply/control.c). The table gives its kind. */
+/* A row of one of these tables is a control message (apply/write/control.c). The table gives its
+ * kind. */
 typedef enum RpControlKind
 {
 	RP_CONTROL_NONE,

@@ -26,7 +26,8 @@
  * if it is empty. The index is in a spill (support/spill.h). So a peer that is down for a day costs
  * disk space and not memory.
  *
- * Only the apply worker fills this index. In other processes it stays empty (apply/parallel.c).
+ * Only the apply worker fills this index. In other processes it stays empty
+ * (apply/group/parallel.c).
  */
 #include "postgres.h"
 

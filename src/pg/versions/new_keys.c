@@ -2,19 +2,19 @@
  * new_keys.c
  *	  Compares the keys that apply has inserted with the local deletes, once for a commit.
  *
- * An insert can lose to a local delete that capture has not decoded yet (apply/key.c, step 5). To
- * find that out costs a flush of the WAL and a wait for capture. Assume that local clients keep
- * deleting finished rows of a table jobs, while node A inserts new ones. Then each insert of A
+ * An insert can lose to a local delete that capture has not decoded yet (apply/write/key.c, step
+ * 5). To find that out costs a flush of the WAL and a wait for capture. Assume that local clients
+ * keep deleting finished rows of a table jobs, while node A inserts new ones. Then each insert of A
  * would wait, and none would find a delete of its own key.
  *
  * So apply only notes the key, and goes on. Its row keeps clients from inserting or deleting that
  * key, so no further delete can matter. Before the commit, apply waits once for all keys. If a
  * delete does matter, the attempt is rolled back, and the retry looks after each insert
- * (apply/commit.c).
+ * (apply/group/commit.c).
  *
  * contrib/sim/parallel is the model.
  *
- * Called by apply/key.c, apply/run.c and conflict/tracked.c.
+ * Called by apply/write/key.c, apply/write/run.c and conflict/tracked.c.
  */
 #include "postgres.h"
 

@@ -7,7 +7,7 @@
  * a later one. This file takes snapshots until one has no such gap. The version index gives the
  * seqs of the transactions that a snapshot considers running.
  *
- * Called by apply/keyless.c.
+ * Called by apply/write/keyless.c.
  */
 #include "postgres.h"
 

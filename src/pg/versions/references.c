@@ -3,10 +3,11 @@
  *	  Reads the large values to which a change refers.
  *
  * Usually the local row is the one that the origin has updated, and keeps its stored value
- * (apply/key.c). In all other cases the value is read here, and the change continues as if it had
- * brought the value. A missing anchor is an error: the local value may be another one.
+ * (apply/write/key.c). In all other cases the value is read here, and the change continues as if it
+ * had brought the value. A missing anchor is an error: the local value may be another one.
  *
- * Called by apply/change.c, apply/key.c, apply/lost_rows.c and conflict/key_set_build.c.
+ * Called by apply/write/change.c, apply/write/key.c, apply/write/lost_rows.c and
+ * conflict/key_set_build.c.
  */
 #include "postgres.h"
 

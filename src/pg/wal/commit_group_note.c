@@ -2,13 +2,13 @@
  * commit_group_note.c
  *	  Writes and reads commit group notes, which list the origin transactions in one local commit.
  *
- * Apply may commit several transactions of other nodes in one local transaction (apply/commit.c).
- * The version of a row is found by its xmin, so each origin transaction needs an xid of its own.
- * It therefore runs in a subtransaction. The commit record lists the xids of the subtransactions,
- * but has only one origin, seq and stamp. Capture must give each subtransaction its own version,
- * also after a crash, and from the WAL alone. So apply writes a note right before the commit record
- * (wal_note.c). A logical message would not do, because code of users can write one in the same
- * transaction. The note has one of two forms:
+ * Apply may commit several transactions of other nodes in one local transaction
+ * (apply/group/commit.c). The version of a row is found by its xmin, so each origin transaction
+ * needs an xid of its own. It therefore runs in a subtransaction. The commit record lists the xids
+ * of the subtransactions, but has only one origin, seq and stamp. Capture must give each
+ * subtransaction its own version, also after a crash, and from the WAL alone. So apply writes a
+ * note right before the commit record (wal_note.c). A logical message would not do, because code of
+ * users can write one in the same transaction. The note has one of two forms:
  *
  *	  COMMIT_GROUP	Consecutive transactions of the commit's origin. 0.1.0 knows only this form.
  *					8 bytes seq of the first one; n times 4 bytes xid, 8 bytes stamp

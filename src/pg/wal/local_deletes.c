@@ -19,7 +19,7 @@
  *	  (4) commit callback: deleted_lsn = max(deleted_lsn, L), then deleting--
  *
  * Later capture writes D to this node's own log, and then moves captured_lsn to L or beyond. Apply
- * must do this, in this order (apply/key.c; versions/own_log.c: rp_apply_deletes_catch_up):
+ * must do this, in this order (apply/write/key.c; versions/own_log.c: rp_apply_deletes_catch_up):
  *
  *	  (a) look for the row: there is none
  *	  (b) rp_deletes_pending: reads captured_lsn, then deleting, then deleted_lsn

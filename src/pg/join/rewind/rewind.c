@@ -12,7 +12,7 @@
  *				 (worker/rewind_schema.c). Or else copy everything (full_resync.c).
  *	  rows		 Copy the rows that either side has changed (since.c).
  *	  pass		 Apply advances exactly to the snapshot. It applies only changes of the members and
- *				 of the turn (apply/stream.c), so these tables are not copied.
+ *				 of the turn (apply/choose/stream.c), so these tables are not copied.
  *	  end		 The commit of the rows makes the node active. Then it leaves the state VOID.
  *
  * One transaction changes the schema and all rows. If the sponsor is lost, this node may be the

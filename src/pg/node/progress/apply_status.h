@@ -68,7 +68,7 @@ typedef struct RpOverdueChange
 } RpOverdueChange;
 
 /*
- * Describes a change that has been running for long; see apply/overdue.c.
+ * Describes a change that has been running for long; see apply/fail/overdue.c.
  *
  * The apply worker writes the fields. It also does so in a signal handler, so there is no lock.
  * A reader copies the names, and then checks that `since` has not changed.

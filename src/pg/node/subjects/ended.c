@@ -18,7 +18,8 @@
  * A parallel worker records nothing. The apply worker records which transactions it has given to
  * such workers, and its successor applies these itself.
  *
- * Called by apply/overdue.c, which lets the change fail if it has terminated two workers in a row.
+ * Called by apply/fail/overdue.c, which lets the change fail if it has terminated two workers in a
+ * row.
  */
 #include "postgres.h"
 

@@ -85,7 +85,7 @@ static const struct
 	{"max_parallel_workers_per_gather", "0"},
 	{"max_parallel_maintenance_workers", "0"},
 	{"exit_on_error", "off"},
-	{"track_io_timing", "on"}, /* for apply/read_ahead.c */
+	{"track_io_timing", "on"}, /* for apply/group/read_ahead.c */
 };
 
 bool

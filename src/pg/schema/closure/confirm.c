@@ -9,7 +9,7 @@
  * Usually no writer gets that far, because the gate has locked the tables first (gate.c).
  *
  * A member does not confirm while it has yet to send the values of a new column of a closed table
- * (apply/column_values.c).
+ * (apply/write/column_values.c).
  *
  * A precaution must not keep writers out for long. It lapses if its closing node has been silent
  * for replp2p.dead_after, or if apply is stuck and needs an operator. Late rows are then converted.

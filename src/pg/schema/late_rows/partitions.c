@@ -7,8 +7,8 @@
  *
  *	  CREATE TABLE high PARTITION OF orders FOR VALUES FROM (100) TO (200);
  *
- * A node that gets the command first stores the row in high (apply/partition.c). On a node that has
- * the row first, the server refuses the command. So run/receive.c does this:
+ * A node that gets the command first stores the row in high (apply/write/partition.c). On a node
+ * that has the row first, the server refuses the command. So run/receive.c does this:
  *
  *	  1. rp_partitions_help() says that moving rows may cure the error. The command is tried again:
  *	  2. rp_partition_rows_take() deletes 150 from rest, and keeps the row in memory.

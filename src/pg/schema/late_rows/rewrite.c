@@ -4,7 +4,7 @@
  *
  * Such a command must produce the same rows everywhere. So a row that arrives later must be
  * convertible (using.c), and must have the key by which it is found. Values that differ from row to
- * row need a lasting key, by which they are sent (apply/column_values.c).
+ * row need a lasting key, by which they are sent (apply/write/column_values.c).
  *
  * A rewrite gives the rows a new xmin, by which apply cannot find their versions any more. It finds
  * these in the logs instead (translate.c). That is not possible where versions are kept in other

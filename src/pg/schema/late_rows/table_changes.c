@@ -24,7 +24,7 @@
  *
  * The value of an added column may depend on when and by whom it was added: now(), for example. So
  * the value of the node that ran the command first is stored on all nodes. If each row gets a
- * different value, the values are sent after the command (apply/column_values.c).
+ * different value, the values are sent after the command (apply/write/column_values.c).
  *
  * Called by publish.c for commands of this node, and by receive.c for commands of other nodes.
  */
@@ -130,7 +130,8 @@ attached_note(Note *note)
 	}
 }
 
-/* Nodes that merge a row before and after such a change can get different rows (apply/key.c). */
+/* Nodes that merge a row before and after such a change can get different rows (apply/write/key.c).
+ */
 static void
 checks_compare(Note *note)
 {

@@ -8,21 +8,21 @@
  * each table (table_changes.c). The changes that the row's transaction had not seen are applied to
  * the description of its table, in the order in which they happened here:
  *
- *	  table dropped		 the row goes to the conflict history (apply/lost_rows.c). A table that was
- *						 created later under the same name is another one
+ *	  table dropped		 the row goes to the conflict history (apply/write/lost_rows.c). A table
+ *						 that was created later under the same name is another one
  *	  table renamed		 the present name is used
  *	  another owner		 counts as the one that the row's node knows (rows/relation.c compares them)
  *	  column added		 its value is the one that the existing rows got, never a local one: the row
  *						 existed on its own node when the column was added there. If each row got a
- *						 different value, that is sent later: apply/column_values.c
+ *						 different value, that is sent later: apply/write/column_values.c
  *	  column dropped	 its value is ignored, and kept in the same way
  *	  column renamed	 the present name is used
  *	  type changed		 its value is converted like those of the existing rows: values/conversion.c
  *	  set NOT NULL		 a NULL is stored only after the constraint was relaxed (relax.c)
- *	  key replaced		 the row is found by the former key: apply/former_key.c
+ *	  key replaced		 the row is found by the former key: apply/write/former_key.c
  *	  function renamed	 a conflict handler that is set gets its present name:
  *						 conflict/handlers_catalog.c
- *	  partition added	 the row belongs to another partition now: apply/partition.c
+ *	  partition added	 the row belongs to another partition now: apply/write/partition.c
  *	  table reloaded	 no row should arrive. If one does, apply stops
  *
  * A transaction has seen a change if the change is in its deps, or was made earlier by the same

@@ -26,7 +26,7 @@
  * No later transaction of the origin passes a command that has failed. The view failed_changes
  * shows the command until it succeeds, or until skip_failed() skips it.
  *
- * Called by apply/control.c and apply/apply.c.
+ * Called by apply/write/control.c and apply/apply.c.
  */
 #include "postgres.h"
 
