@@ -28,6 +28,7 @@
 #include "guard/read_only_report.h"
 #include "libpq/auth.h"
 #include "miscadmin.h"
+#include "postmaster/bgworker.h"
 #include "optimizer/cost.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
@@ -571,7 +572,7 @@ subjects_xact_event(XactEvent event)
 static void
 xact_event(XactEvent event, void *arg)
 {
-	if (event == XACT_EVENT_PRE_COMMIT && IsBackgroundWorker)
+	if (event == XACT_EVENT_PRE_COMMIT && MyBgworkerEntry != NULL)
 		rp_cron_pre_commit();
 	if ((event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_COMMIT) && rp_fast_path_commits())
 	{
