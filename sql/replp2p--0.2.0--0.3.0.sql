@@ -127,6 +127,7 @@ COMMENT ON VIEW replp2p.conflicts IS
 COMMENT ON COLUMN replp2p.conflicts.message IS 'Error of a custom function, of a merged row, or of a skipped change; or the table of a row that was lost to a DROP or TRUNCATE.';
 COMMENT ON FUNCTION replp2p.acknowledge_conflicts() IS
 'say that you have looked at the writes that rejoin() could not publish, or that were lost to a DROP or TRUNCATE; they then expire like other conflicts; returns their number';
+COMMENT ON COLUMN replp2p.stat_capture.skipped_changes IS 'Number of changes that version 0.2 could not replicate, and has left out.';
 COMMENT ON COLUMN replp2p.schema_turn.voters IS 'A node needs the votes of more than half of these. They are the members that are no spokes.';
 
 CREATE FUNCTION replp2p.get_sequence_limit(sequence oid, stored bigint)

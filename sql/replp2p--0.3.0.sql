@@ -3366,7 +3366,7 @@ COMMENT ON COLUMN replp2p.stat_capture.captured_transactions IS 'Number of trans
 COMMENT ON COLUMN replp2p.stat_capture.captured_changes IS 'Number of transactions, rows, batches and uncompressed bytes written to the log.';
 COMMENT ON COLUMN replp2p.stat_capture.captured_batches IS 'Number of transactions, rows, batches and uncompressed bytes written to the log.';
 COMMENT ON COLUMN replp2p.stat_capture.captured_bytes IS 'Number of transactions, rows, batches and uncompressed bytes written to the log.';
-COMMENT ON COLUMN replp2p.stat_capture.skipped_changes IS 'Number of changes that could not be replicated.';
+COMMENT ON COLUMN replp2p.stat_capture.skipped_changes IS 'Number of changes that version 0.2 could not replicate, and has left out.';
 COMMENT ON COLUMN replp2p.stat_capture.log_syncs IS 'How often the log was flushed to disk.';
 COMMENT ON COLUMN replp2p.stat_capture.restarts IS 'Number of restarts of the worker, the last error that ended it, and its time.';
 COMMENT ON COLUMN replp2p.stat_capture.last_error IS 'Number of restarts of the worker, the last error that ended it, and its time.';
