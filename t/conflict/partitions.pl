@@ -143,4 +143,15 @@ cases([qw(a b)],
 		rules_are($g, $rules, 'a partition that the new node creates has them');
 	});
 
+cases([qw(a b c)], { conf => $LEADER_CONF, schema => $TREE },
+	'A leader sets the rules of a partitioned table and of its new partitions' => sub {
+		my ($g) = @_;
+
+		leader_set($g, 'b');
+		all_follow($g);
+		like(refusal($g, 'a', counter('t')), qr/25006/, 'a follower does not');
+		$g->sql('b', counter('t') . 'CREATE TABLE t2 PARTITION OF t DEFAULT');
+		rules_are($g, 't:counter t1:counter t2:counter', 'all tables have them');
+	});
+
 done_testing();
