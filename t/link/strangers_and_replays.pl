@@ -369,6 +369,7 @@ SELECT string_agg(proname, ' ' ORDER BY proname) FROM pg_proc
 WHERE pronamespace = 'replp2p'::regnamespace AND has_function_privilege('nobody', oid, 'EXECUTE')
 	AND proname NOT IN ('is_ready', 'is_leader', 'node_fingerprint', 'group_fingerprint', 'get_protocol_versions', 'current_token', 'wait_for_token', 'wait_for_replication',
 		'refuse_rewrite', 'next_id',
+		'may_see_conflicts',	-- says only what its caller may see
 		'get_sequence_limit',	-- all users may read pg_sequence
 		'get_sequences', 'set_sequence',	-- judge their caller: sql/11_sequences.sql
 		'advisory_call', 'try_advisory_call',	-- need the right to the server's function: t/locks/advisory.pl

@@ -25,7 +25,8 @@ SELECT (SELECT count(*) FROM replp2p.local_node), (SELECT md5(string_agg(m::text
 	(SELECT count(*) FROM replp2p.members WHERE paused OR accepted_stamp <> 0);
 \endif
 SELECT (SELECT count(*) FROM pg_replication_slots), (SELECT count(*) FROM pg_replication_origin),
-	(SELECT count(*) FROM pg_stat_activity WHERE backend_type ~ 'replp2p' AND datname IS NOT NULL),
+	-- other workers, such as the one that closes tables, end when they are idle
+	(SELECT count(*) FROM pg_stat_activity WHERE backend_type ~ '^replp2p (capture|gossip|apply)$'),
 	(SELECT count(*) FROM pg_class WHERE relnamespace = 'public'::regnamespace), (SELECT count(*) FROM pg_extension);
 SQL
 	my @files = map { s{.*/replp2p/}{}r } grep { !m{/log/} } split /\n/,
