@@ -240,19 +240,16 @@ SQL
 		$g->sql('b', 'SELECT replp2p.resume_apply()');
 		is($g->succeeded($client), 1, 'the commit returns');
 	},
-	'reorder_buffer: decoding goes on after a write inside a speculative insertion' => sub {
+	'reorder_buffer: decoding does not store the messages of users' => sub {
 		my ($g) = @_;
+		my $stored = 'SELECT sum(spill_bytes + stream_bytes) FROM pg_stat_replication_slots';
+		my $before = $g->sql('a', $stored);
 
-		# The index writes only in the session that has the setting.
 		$g->ddl(<<'SQL');
-CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE outside (id int PRIMARY KEY, v text); ALTER TABLE outside ALTER v SET STORAGE EXTERNAL;
-CREATE FUNCTION writes() RETURNS int LANGUAGE sql AS $$INSERT INTO public.t SELECT 1 WHERE current_setting('test.writes', true) = 'on' RETURNING 0$$;
-CREATE FUNCTION hides(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN public.writes(); END';
-CREATE INDEX ON outside (hides(id))
+CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1);
+SELECT count(pg_logical_emit_message(true, 'user', repeat('x', 1000000))) FROM generate_series(1, 70); INSERT INTO t VALUES (2)
 SQL
-		my $capture = $g->pid('a', 'capture');
-		$g->sql('a', q{SET test.writes = on; INSERT INTO outside VALUES (1, repeat('x', 9000)) ON CONFLICT DO NOTHING; INSERT INTO t VALUES (2)});
-		ok($g->eventually('b', 'SELECT count(*) = 2 FROM t'), 'the inner row and a later one arrive');
-		is($g->pid('a', 'capture'), $capture, 'capture has not failed');
+		is($g->sql('b', 'SELECT count(*) FROM t'), 2, 'the rows around them arrive');
+		is($g->sql('a', $stored), $before, 'nothing was spilled or streamed');
 	});
 done_testing();
