@@ -19,13 +19,13 @@ cases([qw(a b)],
 		$g->sync;
 		is($g->sql('b', 'SELECT count(*) FROM replp2p.failed_changes'), 0,
 			'a verifier without a salt is not sent');
-		$g->node('a')->safe_psql('template1', $unsalted, extra_params => [ '-U', 'eve' ]);
+		$g->node('a')->safe_psql('template1', "SET replp2p.replicate_ddl = off; $unsalted");
 
 		# Version 18 refuses this one, and older ones store it.
 		my $long = "ALTER ROLE wordy PASSWORD 'SCRAM-SHA-256\$4096:@{[ 'A' x 600 ]}\$$key:$key'";
 		$g->ddl('CREATE ROLE wordy LOGIN');
 		like($g->sql_as('wordy', 'a', $long), qr/ERROR:  54000/, 'a long verifier is refused');
-		$g->node('a')->psql('template1', $long, extra_params => [ '-U', 'wordy' ]);
+		$g->node('a')->psql('template1', "SET replp2p.replicate_ddl = off; $long");
 
 		$g->add_cluster('c');
 		$g->join('c', 'a');

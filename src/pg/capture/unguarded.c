@@ -190,9 +190,9 @@ rp_unguarded_tables_sql(void)
 	StringInfo rows = makeStringInfo();
 
 	for (int i = 0; i < n; i++)
-		appendStringInfo(rows, "%s(%u::oid, to_timestamp(%lld))", i > 0 ? ", " : "",
-						 (Oid) stored[i].relation,
-						 (long long) timestamptz_to_time_t(stored[i].found_at));
+		appendStringInfo(rows, "%s(%u::oid, timestamptz '2000-01-01 UTC' + interval '%lld us')",
+						 i > 0 ? ", " : "", (Oid) stored[i].relation,
+						 (long long) stored[i].found_at);
 	pfree(stored);
 	if (n <= 0)
 		return "SELECT NULL::regclass, now() WHERE false";
