@@ -353,7 +353,15 @@ config_change(Session *node, const char *name, const char *value)
 	return in_effect == n ? EXIT_SUCCESS : EXIT_ACTION;
 }
 
-/* Give one node a setting, or reset it if value is NULL. Returns whether that has taken effect. */
+/* Return whether a result of effect_sql needs no action. An override is the choice of a user. */
+static bool
+is_settled(const char *effect)
+{
+	return effect == NULL || strcmp(effect, IN_EFFECT) == 0 ||
+		   strstr(effect, "overridden") == effect;
+}
+
+/* Give one node a setting, or reset it if value is NULL. Returns whether that needs no action. */
 static bool
 setting_adopt(Session *node, const char *name, const char *value)
 {
@@ -371,7 +379,7 @@ setting_adopt(Session *node, const char *name, const char *value)
 	state = member_change(&change, 0);
 	if (!options.dry_run)
 		pg_log_info("setting \"%s\" of the group: %s", name, text_clean(state));
-	return strcmp(state, IN_EFFECT) == 0;
+	return is_settled(state);
 }
 
 bool
@@ -394,7 +402,7 @@ config_adopt(Session *node, const PGresult *settings, bool is_active)
 		/* a value that the group has not set belongs to the user of that server */
 		if (value == NULL ? stored == NULL || !group_setting_is_noted(node, key, name)
 						  : stored != NULL && strcmp(stored, value) == 0)
-			is_complete &= sql_value(node, effect_sql, ARGS(name)) == NULL || value == NULL;
+			is_complete &= value == NULL || is_settled(sql_value(node, effect_sql, ARGS(name)));
 		else if (names_standby && strstr(value, "replp2p") != NULL && !standby_is_named(node) &&
 				 !standby_is_possible(node))
 			is_complete = false;
