@@ -40,7 +40,7 @@
 # All but the first two lines work on a bare Debian: they install what is missing.
 # Only check-apps needs more: Node.js 26.
 
-OURS = check check-long check-full check-update check-tools check-apps check-postgres check-cassert check-asan check-valgrind coverage matrix demo demo-stop lint deps unit bench \
+OURS = check check-long check-newest check-full check-update check-tools check-apps check-postgres check-cassert check-asan check-valgrind coverage matrix demo demo-stop lint deps unit bench \
 	fuzz sim sim-plants sim-terms sim-parallel sim-gossip torture deb dist docs mixed format lint-deps long-deps full-deps compile_commands.json
 OURS += container container-up container-down check-container check-kubernetes
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
@@ -65,7 +65,11 @@ long-deps:
 	@contrib/dev/install-deps postgresql-$$(contrib/dev/pg-major)-repack || echo "pg_repack is not tested"
 
 check-long: long-deps
-	@contrib/dev/check --long $(TESTS)
+	@status=0; contrib/dev/check --long $(TESTS) || status=$$?; \
+	$(if $(TESTS),,contrib/dev/check-newest || status=$$?;) exit $$status
+
+check-newest: deps
+	@contrib/dev/check-newest $(TESTS)
 
 full-deps: long-deps lint-deps
 	@contrib/dev/install-deps chromium-driver fonts-dejavu-core
