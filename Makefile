@@ -6,6 +6,7 @@
 #   make check                                            each promise once, in minutes
 #   make check TESTS=schema                               all quick tests of one subject, or of one file
 #   make check-long                                       the other tests that CI runs
+#   make check-newest                                     the part of these that runs on PostgreSQL 18
 #   make check-full                                       all the rest: models, planted bugs, clang-tidy, long variants
 #   make check-update, make check-update FROM=commit      a group is updated from the last release, under load
 #   make check-postgres                                   PostgreSQL's own tests on a node of a group
@@ -53,7 +54,7 @@ deps:
 	@contrib/dev/install-deps
 
 lint-deps:
-	@contrib/dev/install-deps clang-format-19 clang-tidy-19
+	@contrib/dev/install-deps clang-format-19
 
 # TESTS="schema t/rows/operations.pl" chooses subjects and files: see contrib/dev/check
 check: deps
@@ -61,12 +62,12 @@ check: deps
 	@contrib/dev/check $(TESTS)
 
 long-deps:
-	@contrib/dev/install-deps clang-format-19 mkdocs
+	@contrib/dev/install-deps clang-format-19 clang-tidy-22 libperl-critic-perl shellcheck mkdocs
 	@contrib/dev/install-deps postgresql-$$(contrib/dev/pg-major)-repack || echo "pg_repack is not tested"
 
 check-long: long-deps
 	@status=0; contrib/dev/check --long $(TESTS) || status=$$?; \
-	$(if $(TESTS),,contrib/dev/check-newest || status=$$?;) exit $$status
+	$(if $(TESTS),,for step in check-newest lint-new; do contrib/dev/$$step || status=$$?; done;) exit $$status
 
 check-newest: deps
 	@contrib/dev/check-newest $(TESTS)

@@ -14,14 +14,15 @@ our $CLOSED = q{SELECT string_agg(DISTINCT relation::text, ' ') FROM replp2p.clo
 # Return a session that survives errors, and shows their codes.
 sub session
 {
-	my $session = Replp2p::Psql->new('psql', '-d', $_[0]->node($_[1])->connstr('postgres'));
+	my ($g, $name) = @_;
+	my $session = Replp2p::Psql->new('psql', '-d', $g->node($name)->connstr('postgres'));
 
 	$session->run("\\set ON_ERROR_STOP 0\n\\set VERBOSITY verbose\nSET client_min_messages = warning; $LONG_TIMEOUT");
 	return $session;
 }
 
 # Run SQL in a session, and return its errors and warnings.
-sub said { $_[0]->run($_[1]); return $_[0]->messages }
+sub said { my ($session, $sql) = @_; $session->run($sql); return $session->messages }
 
 # Wait until a node knows so many closures.
 sub queued
@@ -29,6 +30,7 @@ sub queued
 	my ($g, $name, $count) = @_;
 
 	$g->eventually($name, 'SELECT count(DISTINCT holder) FROM replp2p.closed_tables', $count) or die "$name lacks a closure";
+	return;
 }
 
 1;

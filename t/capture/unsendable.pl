@@ -79,8 +79,11 @@ cases([],
 
 		my sub goes_on
 		{
+			my ($what) = @_;
+
 			$g->ddl('INSERT INTO t VALUES (' . ++$id . ')');
-			pass($_[0]);
+			pass($what);
+			return;
 		}
 
 		$g->sql_all(q{SELECT replp2p.exclude_table('local')});

@@ -25,6 +25,7 @@ sub rules_are
 
 	$g->sync;
 	is($g->sql($_, $RULES), $expected, "$sentence, on $_") foreach $g->names;
+	return;
 }
 
 # Each month gets one row. a adds 7 to it, and b adds 5 at the same time.
@@ -35,6 +36,7 @@ sub results_are
 	$g->ddl("DELETE FROM t; INSERT INTO t SELECT m, 1, 0 FROM generate_series(1, $months) m");
 	$g->ddl_at_once(a => 'UPDATE t SET n = n + 7', b => 'UPDATE t SET n = n + 5');
 	is($g->sql($_, q{SELECT string_agg(n::text, ' ' ORDER BY month) FROM t}), $expected, "$sentence, on $_") foreach $g->names;
+	return;
 }
 
 cases([qw(a b)],

@@ -16,7 +16,7 @@ my $add_one = 'BEGIN ISOLATION LEVEL REPEATABLE READ; LOCK t; UPDATE t SET v = v
 
 may_end(qr/^capture: signal 9/);
 
-sub left_out { return scalar(() = $_[0]->node($_[1])->log_text =~ /locks of tables go on without/g) }
+sub left_out { my ($g, $name) = @_; return scalar(() = $g->node($name)->log_text =~ /locks of tables go on without/g) }
 
 # Kill a process, and wait until its server has shut down for that reason.
 sub crash_server
@@ -26,6 +26,7 @@ sub crash_server
 	$g->crash($name, $pid);
 	$g->wait_until(sub { !-e $g->node($name)->data_dir . '/postmaster.pid' }) or die "$name does not shut down";
 	$g->node($name)->stop('immediate', fail_ok => 1);
+	return;
 }
 
 # Each step is [node, first statement, second statement]. Return the errors of the second statements.

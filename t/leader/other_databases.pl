@@ -11,7 +11,13 @@ my $g = Replp2p->group([qw(a b c)], schema => $TABLE,
 	conf => "max_worker_processes = 24\nmax_prepared_transactions = 1\nreplp2p.leader_lease = 20s\n");
 my $a = $g->node('a');
 
-sub returns { return defined eval { $a->safe_psql(@_, timeout => $PostgreSQL::Test::Utils::timeout_default) } }
+sub returns
+{
+	my ($database, $sql) = @_;
+	my $result = eval { $a->safe_psql($database, $sql, timeout => $PostgreSQL::Test::Utils::timeout_default) };
+
+	return defined $result;
+}
 
 # Return whether a commit waits for other nodes. It is canceled then.
 sub waits

@@ -168,7 +168,7 @@ SQL
 		my @sessions = sessions($g, qw(a b c));
 
 		$sessions[$_]->run("BEGIN; SELECT pg_advisory_xact_lock($_)") foreach 0 .. 2;
-		$sessions[$_]->submit('SELECT pg_advisory_xact_lock(' . ($_ + 1) % 3 . '); COMMIT') foreach 0 .. 2;
+		$sessions[$_]->submit(sprintf('SELECT pg_advisory_xact_lock(%d); COMMIT', ($_ + 1) % 3)) foreach 0 .. 2;
 		one_fails(@sessions);
 	},
 	'So do those whose cycle has a wait for a row' => sub {

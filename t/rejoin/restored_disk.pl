@@ -19,6 +19,7 @@ sub snapshot_take
 	system_or_bail('cp', '-a', $data, "$data.old");
 	system_or_bail('ln', '-f', "$data$key", "$data.old$key");
 	unlink "$data.old/postmaster.pid";
+	return;
 }
 
 # Let b write a row, and start it from the snapshot. Return what the first writer gets.

@@ -25,6 +25,7 @@ sub shop_add
 		? sprintf(q{SELECT replp2p.join_group('%s', '%s', '%s')}, $name, $dsn, $g->node($sponsor)->safe_psql('shop', 'SELECT replp2p.create_invite()'))
 		: "SELECT replp2p.create_group('$name', '$dsn')");
 	$server->safe_psql('shop', q{SELECT replp2p.wait_for_ready('3 minutes')});
+	return;
 }
 
 cases([qw(a b)], { schema => 'CREATE ROLE ann LOGIN; CREATE ROLE staff ROLE ann' },

@@ -22,6 +22,7 @@ sub cut_off
 	$g->{since}{$_} = $g->sql($_, 'SELECT coalesce(max(id), 0) FROM replp2p.conflicts') foreach $g->names;
 	$g->write_at_once(b => $rows, a => $command);
 	$g->sync;
+	return;
 }
 
 # Return the entries of a type on a node, as a query over them shows them.
@@ -44,6 +45,7 @@ sub is_lost
 		is(lost($g, $name, $type), $rows, "$name has the rows");
 		like($g->findings($name, 'conflicts'), qr/^writes of table public\.$table that were lost .*: $count$/, "health() of $name names the table");
 	}
+	return;
 }
 
 sub no_alarm
@@ -52,6 +54,7 @@ sub no_alarm
 
 	local $Test::Builder::Level = $Test::Builder::Level + 1;
 	is($g->findings($_, 'conflicts'), '', "$_ raises no alarm") foreach $g->names;
+	return;
 }
 
 sub revert
@@ -60,6 +63,7 @@ sub revert
 
 	$g->sql($name, "SELECT replp2p.revert_conflict(id) FROM (SELECT id FROM replp2p.conflicts WHERE id > $g->{since}{$name} ORDER BY id) c");
 	$g->sync;
+	return;
 }
 
 sub rows_are
@@ -68,6 +72,7 @@ sub rows_are
 
 	local $Test::Builder::Level = $Test::Builder::Level + 1;
 	is($g->sql($_, q{SELECT string_agg(t::text, ' ' ORDER BY t::text) FROM t}), $rows, "$what, on $_") foreach $g->names;
+	return;
 }
 
 cases([qw(a b)],
@@ -220,7 +225,8 @@ cases([qw(a b)],
 
 		$g->ddl("$ROWS; CREATE TABLE many_dropped (id int PRIMARY KEY); CREATE TABLE many_truncated (id int PRIMARY KEY);
 			CREATE TABLE many_without_key (id int)");
-		$g->set($_, 'replp2p.conflict_history_rows', 0), $g->set($_, 'replp2p.conflict_history_days', 1) foreach $g->names;
+		$g->set($_, 'replp2p.conflict_history_rows', 0) foreach $g->names;
+		$g->set($_, 'replp2p.conflict_history_days', 1) foreach $g->names;
 		cut_off($g, join('', map { <<"SQL" } qw(dropped truncated without_key)), 'DROP TABLE many_dropped; TRUNCATE many_truncated, many_without_key');
 INSERT INTO many_$_ SELECT generate_series(1, 2500);
 DO 'BEGIN FOR i IN 2501..3000 LOOP INSERT INTO many_$_ VALUES (i); COMMIT; END LOOP; END';
@@ -240,6 +246,7 @@ SQL
 		$g->write_at_once(a => 'UPDATE t SET n = 1', b => 'UPDATE t SET n = 2');
 		$g->sync;
 		is($g->sql($_, $count), 0, "then they expire on $_") foreach $g->names;
-		$g->set($_, 'replp2p.conflict_history_rows', undef), $g->set($_, 'replp2p.conflict_history_days', undef) foreach $g->names;
+		$g->set($_, 'replp2p.conflict_history_rows', undef) foreach $g->names;
+		$g->set($_, 'replp2p.conflict_history_days', undef) foreach $g->names;
 	});
 done_testing();

@@ -25,6 +25,7 @@ sub none_repeated
 	$g->write_at_once(map { $_ => $DRAW_ALL } $g->names);
 	$g->sync;
 	is($g->sql(($g->names)[0], 'SELECT DISTINCT name FROM drawn GROUP BY name, value HAVING count(*) > 1'), '', "$when: no value is repeated");
+	return;
 }
 
 sub none_differs
@@ -33,6 +34,7 @@ sub none_differs
 
 	$g->sync;
 	is($g->sql($_, 'SELECT * FROM replp2p.verify()'), '', "verify() finds nothing on $_") foreach $g->names;
+	return;
 }
 
 # Run a script by psql on node b, and in a plain database of that server. Test that the output is the same.
@@ -44,6 +46,7 @@ sub as_on_one_server
 	my @results = map { join "\n", $g->node('b')->psql($_, $script) } qw(postgres plain);
 	like($results[1], qr/^0\n/, 'a plain database runs the script');
 	is($results[0], $results[1], $what);
+	return;
 }
 
 sub dump_of

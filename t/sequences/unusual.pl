@@ -47,6 +47,7 @@ sub all_remain
 	$g->write_at_once(map { $_ => $insert // $INSERT } $g->names);
 	$g->sync;
 	is($g->sql($_, 'SELECT DISTINCT relation FROM replp2p.conflicts'), '', "$when: no conflict on $_") foreach $g->names;
+	return;
 }
 
 cases([qw(a b)],

@@ -15,6 +15,7 @@ sub voters_are
 	my $query = q{SELECT ARRAY(SELECT unnest(voters) ORDER BY 1), tie_breaker = ANY (voters) FROM replp2p.schema_turn WHERE holder IS NULL};
 
 	ok($g->eventually($_, $query, "{$expected}|t"), "$what, says $_") foreach @names;
+	return;
 }
 
 sub hubs_set
@@ -24,6 +25,7 @@ sub hubs_set
 	$g->{hubs}{$name} = $hubs;
 	$g->sql($name, sprintf("SELECT replp2p.set_node_dsn('%s', '%s')", $name, $g->dsn_of($name)));
 	$g->sync;
+	return;
 }
 
 sub is_unreachable
@@ -31,9 +33,10 @@ sub is_unreachable
 	my ($name, $of) = @_;
 
 	$g->eventually($name, "SELECT state = 'unreachable' FROM replp2p.stat_members WHERE node_name = '$of'") or die "$name still reaches $of";
+	return;
 }
 
-sub refusal { return $g->sql_as('postgres', $_[0], q{SET replp2p.ddl_lock_timeout = '1s'; CREATE TABLE refused ()}) }
+sub refusal { my ($name) = @_; return $g->sql_as('postgres', $name, q{SET replp2p.ddl_lock_timeout = '1s'; CREATE TABLE refused ()}) }
 
 voters_are('a', 'only the hub votes', $g->names);
 like($g->sql('a', q{SELECT detail FROM replp2p.health() WHERE check_name = 'redundancy'}),

@@ -17,6 +17,7 @@
  *
  * Exit status: 0 if everything is right, 1 if not, with the events that led there.
  */
+#include <assert.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -264,6 +265,7 @@ is_granted(const State *state, int n)
 {
 	List list = closures_of(state, n);
 
+	assert(nnodes <= MAX_NODES);
 	for (const Closure *closure = list.at; closure < list.at + list.n; closure++)
 	{
 		for (int member = 0; member < nnodes && closure->node == n; member++)
@@ -417,6 +419,7 @@ deadlock(State *state, int n, int i)
 	for (int owner = 0; owner < nnodes; owner++)
 		is_victim |= model_plant == ANY_WAIT_FAILS ? owner != n && edges[owner] != 0
 												   : edges[owner] >> owner & 1;
+	assert(nnodes <= MAX_NODES);
 	for (int member = 0; member < nnodes && model_plant != NO_REPORTS; member++)
 	{
 		if (state->nodes[member].life == UP)

@@ -299,7 +299,9 @@ items_of(const char *text)
 {
 	List *items = NIL;
 
-	for (text = text != NULL ? text : "";; text++)
+	if (text == NULL)
+		return list_make1(pstrdup(""));
+	for (;; text++)
 	{
 		size_t length = strcspn(text, ",");
 

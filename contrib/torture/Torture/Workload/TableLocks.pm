@@ -13,10 +13,10 @@ use warnings;
 
 use parent 'Torture::Workload';
 
-sub name { 'table-locks' }
-sub is_optional { 1 }
-sub table { 'locked_sum' }
-sub unshared { my $table = $_[0]->table; return ($table, "${table}_receipts") }
+sub name { return 'table-locks' }
+sub is_optional { return 1 }
+sub table { return 'locked_sum' }
+sub unshared { my ($self) = @_; my $table = $self->table; return ($table, "${table}_receipts") }
 
 # The statements with which a transaction begins, and takes the lock.
 sub guard
@@ -30,7 +30,8 @@ sub guard
 
 sub schema
 {
-	my $table = $_[0]->table;
+	my ($self) = @_;
+	my $table = $self->table;
 
 	return <<"SQL";
 CREATE TABLE $table (id int PRIMARY KEY, total bigint NOT NULL);
@@ -56,6 +57,7 @@ SQL
 	return if $outcome ne 'ok' || $client->{rows}[0][0] == ($client->{difference} // 0);
 	$client->{difference} = $client->{rows}[0][0];
 	$client->violation("lost: $table differs from its receipts by $client->{difference}, on $client->{home}");
+	return;
 }
 
 sub check
@@ -73,6 +75,7 @@ sub check
 			foreach $cluster->query("SELECT seen, string_agg(id, ', ') FROM ${table}_receipts GROUP BY seen HAVING count(*) > 1");
 		$self->ids_check($group, $cluster, "SELECT id FROM ${table}_receipts", $journal, $found);
 	}
+	return;
 }
 
 sub summary

@@ -37,7 +37,7 @@ typedef struct RpClosure
 static inline uint64
 rp_unlabeled_owner(int slot)
 {
-	return (uint64) (slot + 2);
+	return (uint64) slot + 2;
 }
 
 static inline bool
