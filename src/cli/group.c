@@ -20,6 +20,7 @@
 #include "commands.h"
 #include "files.h"
 #include "group.h"
+#include "hints.h"
 #include "output.h"
 #include "session.h"
 #include "spokes.h"
@@ -374,4 +375,21 @@ PGresult *
 group_query(Group *group, const char *sql)
 {
 	return reader_query(&group->guide->reader, sql, ARGS(PQgetvalue(group->summary, 0, 0)));
+}
+
+char *
+group_hints_translate(Group *group, const char *summary)
+{
+	Reader *reader = &group->guide->reader;
+	PGresult *findings = reader_query(reader, hints_read_sql, ARGS(summary));
+	char *hints = hints_translate(findings);
+	PGresult *result = PQntuples(findings) > 0
+						   ? reader_query(reader, hints_write_sql, ARGS(summary, hints))
+						   : nullptr;
+	char *json = pg_strdup(PQntuples(result) > 0 ? PQgetvalue(result, 0, 0) : summary);
+
+	PQclear(result);
+	PQclear(findings);
+	free(hints);
+	return json;
 }

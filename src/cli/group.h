@@ -25,5 +25,10 @@ const PGresult *group_look(Group *group);
 const char *group_failure(const PGresult *look);
 /* Run a query on a member that has answered the last look, with its summary as $1. */
 PGresult *group_query(Group *group, const char *sql);
+/*
+ * Return the malloc'd JSON of a summary with the program's hints. If the member has failed since
+ * the last look, the server's hints stay.
+ */
+char *group_hints_translate(Group *group, const char *summary);
 
 #endif /* CLI_GROUP_H */

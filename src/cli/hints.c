@@ -13,10 +13,30 @@
  */
 #include "postgres_fe.h"
 
+#include "fe_utils/string_utils.h"
 #include "lib/stringinfo.h"
 
 #include "finding_hints.h"
 #include "hints.h"
+
+/* The third column says where a hint applies. Quotes in the name are doubled, as in health(). */
+const char hints_read_sql[] =
+	"SELECT f ->> 'hint', f ->> 'hint_code', CASE WHEN f ->> 'heard' IS NOT NULL THEN"
+	" 'On node \"' || replace(f ->> 'node_name', '\"', '\"\"') || '\": ' END"
+	" FROM jsonb_array_elements($1::jsonb -> 'findings') f";
+
+enum
+{
+	COLUMN_HINT,
+	COLUMN_CODE,
+	COLUMN_WHERE
+};
+
+const char hints_write_sql[] =
+	"SELECT $1::jsonb || jsonb_build_object('findings', ARRAY("
+	" SELECT CASE WHEN f ->> 'hint' IS NULL THEN f ELSE f || jsonb_build_object('hint', hint) END"
+	" FROM ROWS FROM (jsonb_array_elements($1::jsonb -> 'findings'), unnest($2::text[]))"
+	" r (f, hint)))";
 
 typedef struct SqlName
 {
@@ -55,18 +75,6 @@ static const SqlName notes[] = {
 	 "it. \"replp2p status\" shows whether a node is active."},
 };
 
-/* Append a text of the program, with its quotes escaped if `out` is JSON. */
-static void
-text_append(StringInfo out, const char *text, bool is_json)
-{
-	for (const char *c = text; *c != '\0'; c++)
-	{
-		if (*c == '"' && is_json)
-			appendStringInfoChar(out, '\\');
-		appendStringInfoChar(out, *c);
-	}
-}
-
 /* Return the row of `commands` with whose SQL a text begins, or NULL. */
 static const SqlName *
 command_find(const char *text)
@@ -79,82 +87,28 @@ command_find(const char *text)
 	return NULL;
 }
 
-/* Append a hint of the server, with commands in place of SQL. In JSON, it is escaped already. */
-static void
-server_hint_append(StringInfo out, const char *hint, bool is_json)
-{
-	for (const char *rest = hint; *rest != '\0';)
-	{
-		const SqlName *command = command_find(rest);
-
-		if (command != NULL)
-		{
-			text_append(out, command->text, is_json);
-			rest += strlen(command->sql);
-			continue;
-		}
-		if (is_json && rest[0] == '\\' && rest[1] != '\0')
-			appendStringInfoChar(out, *rest++);
-		appendStringInfoChar(out, *rest++);
-	}
-	for (size_t i = 0; i < lengthof(notes); i++)
-	{
-		if (strstr(hint, notes[i].sql) != NULL)
-			text_append(out, notes[i].text, is_json);
-	}
-}
-
 char *
 hint_translate(const char *hint)
 {
 	StringInfoData out;
 
 	initStringInfo(&out);
-	server_hint_append(&out, hint, false);
+	for (const char *rest = hint; *rest != '\0';)
+	{
+		const SqlName *command = command_find(rest);
+
+		if (command != nullptr)
+			appendStringInfoString(&out, command->text);
+		else
+			appendStringInfoChar(&out, *rest);
+		rest += command != nullptr ? strlen(command->sql) : 1;
+	}
+	for (size_t i = 0; i < lengthof(notes); i++)
+	{
+		if (strstr(hint, notes[i].sql) != nullptr)
+			appendStringInfoString(&out, notes[i].text);
+	}
 	return out.data;
-}
-
-/* Return the closing quote of the JSON string that begins at `quote`. The server has written it. */
-static const char *
-string_end(const char *quote)
-{
-	const char *c = quote + 1;
-
-	while (*c != '"')
-		c += *c == '\\' ? 2 : 1;
-	return c;
-}
-
-/* Return the value of a key of a JSON object, or "null". The search ends at an inner object. */
-static const char *
-value_find(const char *object, const char *key)
-{
-	for (const char *c = object + 1; *(c += strcspn(c, "\"{}")) == '"'; c = string_end(c) + 1)
-	{
-		const char *end = string_end(c);
-
-		if (end[1] == ':' && end - c - 1 == strlen(key) && strncmp(c + 1, key, strlen(key)) == 0)
-			return end + 2 + strspn(end + 2, " ");
-	}
-	return "null";
-}
-
-/*
- * Append the words that say where a hint applies. Quotes in the name are doubled, as in health().
- */
-static void
-node_append(StringInfo out, const char *name)
-{
-	const char *end = string_end(name);
-
-	text_append(out, "On node \"", true);
-	for (const char *c = name + 1; c < end; c++)
-	{
-		if (*c == '"')
-			appendStringInfoString(out, "\"\\");
-		appendStringInfoChar(out, *c);
-	}
-	text_append(out, "\": ", true);
 }
 
 /*
@@ -178,64 +132,54 @@ evicted_name(const char *hint)
 	return length > 0 && strncmp(name + length, "')", 2) == 0 ? pnstrdup(name, length) : NULL;
 }
 
-/* Append a hint of the program to JSON, with the node that the server's hint names. */
+/* Append a hint of the program, with the node that the server's hint names. */
 static void
 own_hint_append(StringInfo out, const char *text, const char *server_hint)
 {
 	char *name = evicted_name(server_hint);
 	const char *mark;
 
-	while (name != NULL && (mark = strstr(text, "NODE")) != NULL)
+	while (name != nullptr && (mark = strstr(text, "NODE")) != nullptr)
 	{
-		char *before = pnstrdup(text, mark - text);
-
-		text_append(out, before, true);
-		appendStringInfoString(out, name);
-		free(before);
+		appendStringInfo(out, "%.*s%s", (int) (mark - text), text, name);
 		text = mark + strlen("NODE");
 	}
-	text_append(out, text, true);
+	appendStringInfoString(out, text);
 	free(name);
 }
 
-/* Append the hint for a row of health(), without quotes. `hint` is the row's own JSON string. */
-static void
-row_hint_append(StringInfo out, const char *row, const char *hint)
+/* Return the malloc'd hint for a row of hints_read_sql. */
+static char *
+finding_translate(const PGresult *findings, int row)
 {
-	const FindingHint *ours = finding_hint(strtol(value_find(row, "hint_code"), NULL, 10));
-	const char *node_name = value_find(row, "node_name");
-	bool is_of_other_node = *value_find(row, "heard") == '"' && *node_name == '"';
-	char *text = pnstrdup(hint + 1, string_end(hint) - hint - 1);
+	const char *hint = PQgetvalue(findings, row, COLUMN_HINT);
+	const FindingHint *ours =
+		finding_hint(strtol(PQgetvalue(findings, row, COLUMN_CODE), nullptr, 10));
+	StringInfoData out;
 
-	if (ours != NULL && is_of_other_node && !ours->is_about_absence)
-		node_append(out, node_name);
-	if (ours != NULL)
-		own_hint_append(out, ours->text, text);
-	else
-		server_hint_append(out, text, true);
-	free(text);
+	if (ours == nullptr)
+		return hint_translate(hint);
+	initStringInfo(&out);
+	if (!ours->is_about_absence)
+		appendStringInfoString(&out, PQgetvalue(findings, row, COLUMN_WHERE));
+	own_hint_append(&out, ours->text, hint);
+	return out.data;
 }
 
 char *
-hints_translate_json(const char *json)
+hints_translate(const PGresult *findings)
 {
-	StringInfoData out;
-	const char *copied = json; /* `out` has all before this */
+	PQExpBufferData array;
 
-	initStringInfo(&out);
-	for (const char *c = json; *(c += strcspn(c, "\"{")) != '\0'; c++)
+	initPQExpBuffer(&array);
+	appendPQExpBufferChar(&array, '{');
+	for (int row = 0; row < PQntuples(findings); row++)
 	{
-		const char *hint;
+		char *hint = finding_translate(findings, row);
 
-		if (*c == '"')
-			c = string_end(c);
-		else if (*(hint = value_find(c, "hint")) == '"')
-		{
-			appendBinaryStringInfo(&out, copied, (int) (hint + 1 - copied));
-			row_hint_append(&out, c, hint);
-			copied = string_end(hint);
-		}
+		appendPGArray(&array, hint);
+		free(hint);
 	}
-	appendStringInfoString(&out, copied);
-	return out.data;
+	appendPQExpBufferChar(&array, '}');
+	return array.data;
 }

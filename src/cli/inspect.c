@@ -122,8 +122,11 @@ command_health(void)
 	findings =
 		json_fetch(node, "SELECT * FROM replp2p.health() WHERE status <> 'OK' ORDER BY"
 						 " array_position('{CRITICAL,WARNING}', status), node_name, check_name");
+	findings = psprintf("{\"findings\": %s}", findings);
+	findings =
+		sql_value(node, psprintf("SELECT (%s) -> 'findings'", hints_write_sql),
+				  ARGS(findings, hints_translate(sql_rows(node, hints_read_sql, ARGS(findings)))));
 	alarm(0);
-	findings = hints_translate_json(findings);
 	worst = sql_value(node, "SELECT coalesce($1::json -> 0 ->> 'status', 'OK')", ARGS(findings));
 	if (options.json)
 		puts(findings);

@@ -17,7 +17,6 @@
 #include "commands.h"
 #include "files.h"
 #include "group.h"
-#include "hints.h"
 #include "pages.h"
 
 #define CHART_POINTS 300
@@ -71,6 +70,9 @@ pages_update(Group *group, const PGresult *look)
 	PGresult *full = group_failure(look) == NULL ? group_query(group, with_events_sql) : NULL;
 	/* if the node has failed meanwhile, the summary is still good */
 	const PGresult *summary = PQntuples(full) > 0 ? full : look;
+	char *json = group_failure(look) == NULL
+					 ? group_hints_translate(group, PQgetvalue(summary, 0, 0))
+					 : NULL;
 
 	pthread_mutex_lock(&seen.lock);
 	free(seen.status.body);
@@ -78,7 +80,7 @@ pages_update(Group *group, const PGresult *look)
 		seen.status = page_text(MHD_HTTP_SERVICE_UNAVAILABLE, group_failure(look));
 	else
 	{
-		seen.status = (Page) {MHD_HTTP_OK, JSON, hints_translate_json(PQgetvalue(summary, 0, 0))};
+		seen.status = (Page) {MHD_HTTP_OK, JSON, json};
 		free(seen.points[seen.oldest]);
 		seen.points[seen.oldest] = pg_strdup(PQgetvalue(look, 0, 1));
 		seen.oldest = (seen.oldest + 1) % CHART_POINTS;

@@ -9,7 +9,6 @@
 #include "commands.h"
 #include "files.h"
 #include "group.h"
-#include "hints.h"
 #include "output.h"
 #include "session.h"
 
@@ -42,7 +41,7 @@ screen_print(Group *group, const PGresult *look, bool is_live)
 		return text_clean(group_failure(look));
 	if (options.json)
 	{
-		char *json = hints_translate_json(PQgetvalue(look, 0, 0));
+		char *json = group_hints_translate(group, PQgetvalue(look, 0, 0));
 
 		puts(json);
 		free(json);
