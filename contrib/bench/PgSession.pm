@@ -1,6 +1,4 @@
-# PgSession: a connection to a server on loopback, in the simple query protocol
-# and with trust authentication. The benchmark needs round trips that are short
-# and equal for all; this has no process and no module of Debian's in between.
+# PgSession: a connection to a server on loopback, with trust authentication. Values are the server's texts.
 #
 #   my $s = PgSession->new($port, $user, $database);
 #   my @rows = $s->query('SELECT 1, 2');    ([1, 2]); dies on an error
@@ -17,29 +15,29 @@ package PgSession;
 use strict;
 use warnings;
 
-use Errno;
-use IO::Socket::INET;
-use Socket qw(IPPROTO_TCP SOL_SOCKET SO_RCVTIMEO TCP_NODELAY);
+use DBD::Pg qw(:async);
+use DBI;
+use IO::Select;
+use Time::HiRes qw(time);
+
+# A child process must not end the sessions of its parent.
+my %ATTRIBUTES = (PrintError => 0, PrintWarn => 0, AutoInactiveDestroy => 1, pg_bool_tf => 1, pg_expand_array => 0,
+	pg_enable_utf8 => 0, pg_prepare_now => 1, pg_placeholder_dollaronly => 1);
 
 sub new
 {
 	my ($class, $port, $user, $database, $seconds) = @_;
-	my $socket = IO::Socket::INET->new(PeerAddr => '127.0.0.1', PeerPort => $port, Proto => 'tcp')
-		or die "cannot connect to port $port: $!\n";
-	my $self = bless { socket => $socket, buffer => '' }, $class;
+	my $dsn = "dbi:Pg:host=127.0.0.1;port=$port;dbname=$database;sslmode=disable;gssencmode=disable;connect_timeout=" . ($seconds // 0);
+	my $handle = DBI->connect($dsn, $user, undef, \%ATTRIBUTES) or die DBI->errstr . "\n";
 
-	setsockopt($socket, IPPROTO_TCP, TCP_NODELAY, 1);
-	binmode($socket);
-	$self->limit($seconds) if $seconds;
-	$self->send_bytes(with_length(pack('N', 3 << 16) . "user\0$user\0database\0$database\0\0"));
-	$self->read_until_ready;
-	return $self;
+	return bless { handle => $handle, seconds => $seconds }, $class;
 }
 
-# Run one or more statements; the rows of all of them as arrays, NULL as undef.
+# Run one or more statements. Return the rows of the last one as arrays, NULL as undef.
 sub query
 {
 	my ($self, $sql) = @_;
+
 	$self->start($sql);
 	return $self->finish;
 }
@@ -47,128 +45,88 @@ sub query
 sub start
 {
 	my ($self, $sql) = @_;
-	$self->send_bytes('Q' . with_length("$sql\0"));
+
+	$self->{sqlstate} = undef;
+	$self->{running} = $self->{handle}->prepare($sql, { pg_async => PG_ASYNC, pg_direct => 1, pg_server_prepare => 0 });
+	$self->fail if !$self->{running} || !$self->{running}->execute;
+	return;
 }
 
-# Has the server begun to answer, or does it within so many seconds?
+# Has the server answered, or does it within so many seconds? undef means any time.
 sub answered
 {
 	my ($self, $seconds) = @_;
-	vec(my $ready = '', fileno($self->{socket}), 1) = 1;
-	return length $self->{buffer} || select($ready, undef, undef, $seconds) > 0;
+	my $handle = $self->{handle};
+	my $until = time + ($seconds // 0);
+
+	# an error of the connection counts as an answer
+	while (!$handle->pg_ready && $handle->{pg_socket} >= 0)
+	{
+		return 0 if defined $seconds && time >= $until;
+		IO::Select->new($handle->{pg_socket})->can_read(defined $seconds ? $until - time : undef);
+	}
+	return 1;
 }
 
-sub finish { return $_[0]->read_until_ready }
+sub finish
+{
+	my ($self) = @_;
+
+	$self->answered($self->{seconds}) or die "connection lost: no answer\n";
+	$self->{handle}->pg_result or $self->fail;
+	return rows_of(delete $self->{running});
+}
 
 # The first column of the first row.
 sub value
 {
 	my ($self, $sql) = @_;
 	my ($row) = $self->query($sql);
+
 	return $row ? $row->[0] : undef;
 }
 
 sub prepare
 {
 	my ($self, $name, $sql) = @_;
-	$self->send_bytes('P' . with_length("$name\0$sql\0\0\0") . 'S' . with_length(''));
-	return $self->read_until_ready;
+
+	$self->{prepared}{$name} = $self->{handle}->prepare($sql) or $self->fail;
+	return;
 }
 
 # Run a prepared statement with its values as text.
 sub execute
 {
 	my ($self, $name, @values) = @_;
-	my $bind = pack('Z*Z*nn', '', $name, 0, scalar @values)
-		. join('', map { pack('N/a*', $_) } @values) . pack('n', 0);
-	$self->send_bytes('B' . with_length($bind) . 'E' . with_length(pack('Z*N', '', 0))
-		. 'S' . with_length(''));
-	return $self->read_until_ready;
+
+	$self->{prepared}{$name}->execute(@values) or $self->fail;
+	return rows_of($self->{prepared}{$name});
 }
 
 sub limit
 {
 	my ($self, $seconds) = @_;
-	setsockopt($self->{socket}, SOL_SOCKET, SO_RCVTIMEO, pack('l!l!', $seconds, 0))
-		or die "cannot limit a connection: $!\n";
+
+	$self->{seconds} = $seconds || undef;
+	return;
 }
 
-# A message's length counts itself.
-sub with_length
+sub rows_of
 {
-	return pack('N', 4 + length $_[0]) . $_[0];
+	my ($statement) = @_;
+
+	return $statement->{NUM_OF_FIELDS} ? @{ $statement->fetchall_arrayref } : ();
 }
 
-sub send_bytes
-{
-	my ($self, $bytes) = @_;
-	$self->{sqlstate} = undef;
-	while (length $bytes)
-	{
-		my $n = syswrite($self->{socket}, $bytes);
-		next if !defined $n && $!{EINTR};
-		die "connection lost: $!\n" unless defined $n;
-		substr($bytes, 0, $n, '');
-	}
-}
-
-# Have at least so many bytes in the buffer, and take them.
-sub take
-{
-	my ($self, $count) = @_;
-	while (length $self->{buffer} < $count)
-	{
-		my $n = sysread($self->{socket}, $self->{buffer}, 65536, length $self->{buffer});
-		next if !defined $n && $!{EINTR};
-		die "connection lost\n" unless $n;
-	}
-	return substr($self->{buffer}, 0, $count, '');
-}
-
-# Read messages up to ReadyForQuery; return the rows among them.
-sub read_until_ready
+# Die with the first line of the last error.
+sub fail
 {
 	my ($self) = @_;
-	my ($error, $sqlstate, @rows);
+	my $handle = $self->{handle};
+	my ($state, $message) = ($handle->state, $handle->errstr // 'connection lost');
 
-	$self->{sqlstate} = undef;
-	while (1)
-	{
-		my ($type, $length) = unpack('aN', $self->take(5));
-		my $body = $self->take($length - 4);
-		if ($type eq 'D')
-		{
-			push @rows, row($body);
-		}
-		elsif ($type eq 'E')
-		{
-			my %field = map { substr($_, 0, 1) => substr($_, 1) } grep { length } split /\0/, $body;
-			($error, $sqlstate) = @field{qw(M C)};
-			# before the first ReadyForQuery the server hangs up
-			die "$error\n" if $field{S} eq 'FATAL';
-		}
-		elsif ($type eq 'Z')
-		{
-			$self->{sqlstate} = $sqlstate;
-			die "$error\n" if defined $error;
-			return @rows;
-		}
-	}
-}
-
-# Take a DataRow apart.
-sub row
-{
-	my ($body) = @_;
-	my $count = unpack('n', substr($body, 0, 2, ''));
-	my @values;
-
-	foreach (1 .. $count)
-	{
-		my $length = unpack('l>', substr($body, 0, 4, ''));
-		push @values, $length < 0 ? undef : substr($body, 0, $length, '');
-	}
-	return \@values;
+	$self->{sqlstate} = $handle->{pg_socket} >= 0 && $message =~ /\AERROR:/x ? $state : undef;
+	die $message =~ s/\A(?:ERROR|FATAL):\s+//xr =~ s/\n.*//sxr . "\n";
 }
 
 1;

@@ -58,9 +58,10 @@ sub look
 	my $session = $client->session($home) or return;
 	my ($began, $led) = (now(), $session->{leads});
 	my $rows = $client->read($home, 'SET TRANSACTION ISOLATION LEVEL SERIALIZABLE;'
-		. ' SELECT id, items FROM list WHERE id IN (' . join(',', keys %items) . '); SELECT replp2p.is_leader()') or return;
+		. ' SELECT id, items::text FROM list WHERE id IN (' . join(',', keys %items) . ')'
+		. ' UNION ALL SELECT NULL, replp2p.is_leader()::text') or return;
 
-	$session->{leads} = (pop @$rows)->[0] eq 't';
+	$session->{leads} = (pop @$rows)->[1] eq 'true';
 	$items{ $_->[0] } = $_->[1] foreach @$rows;
 	$client->note("= txn:$id $began " . join(' ', map { "$_=$items{$_}" } sort keys %items));
 	$client->note("= end:$id " . now()) if $led && $session->{leads};

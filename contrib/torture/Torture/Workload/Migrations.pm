@@ -46,7 +46,7 @@ sub change
 sub version_lock
 {
 	my ($session) = @_;
-	return ($session->query('SELECT pg_advisory_xact_lock(1); SELECT max(version) FROM migration'))[1][0];
+	return $session->value('SELECT pg_advisory_xact_lock(1); SELECT max(version) FROM migration');
 }
 
 sub migrate
