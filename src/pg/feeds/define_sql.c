@@ -23,6 +23,7 @@
 #include "feeds/feed_node.h"
 #include "feeds/guard.h"
 #include "feeds/state.h"
+#include "feeds/state_tables.h"
 #include "link/dsn.h"
 #include "membership/setup.h"
 #include "membership/write_refusal.h"
@@ -68,6 +69,8 @@ defining_begin(const char *function)
 	defining.definitions.partners = list_copy(defining.definitions.partners);
 	defining.settings_level = NewGUCNestLevel();
 	rp_setting_override("search_path", RP_PINNED_SEARCH_PATH);
+	if (defining.definitions.node != NULL)
+		rp_feed_state_migrate();
 	return defining;
 }
 

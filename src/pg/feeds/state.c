@@ -4,7 +4,8 @@
  *
  * The state must share the fate of the received rows: in the same commit, on each member, in a
  * join, in a rewind, and in a dump. So it is in ordinary replicated tables, which the first
- * add_partner() creates in a schema of their own. Only the feed worker writes them.
+ * add_partner() creates in a schema of their own (state_tables.c). Only the feed worker writes
+ * them.
  */
 #include "postgres.h"
 
@@ -18,8 +19,8 @@
 
 #include "feeds/read_rows.h"
 #include "feeds/state.h"
+#include "feeds/state_tables.h"
 #include "query/catalog.h"
-#include "schema/send/publish.h"
 #include "support/texts.h"
 #include "wal/local_deletes.h"
 
@@ -27,27 +28,6 @@
 #define WAITING_SAMPLE 1000
 
 #define OF_TABLE " partner_id = $1 AND schema_name = $2 AND table_name = $3"
-
-/* Dumps have these tables: ONLY APPEND. */
-static const char *const commands[] = {
-	"CREATE SCHEMA " RP_FEEDS_SCHEMA,
-	"COMMENT ON SCHEMA " RP_FEEDS_SCHEMA " IS 'state of the feeds of replp2p; internal, see the "
-	"views replp2p.feeds and replp2p.waiting_rows'",
-	"CREATE TABLE " RP_FEEDS_SCHEMA ".positions (partner_id bigint PRIMARY KEY,"
-	" round bigint NOT NULL, position bytea NOT NULL, stopped integer NOT NULL,"
-	" stored_at timestamptz NOT NULL)",
-	"CREATE TABLE " RP_FEEDS_SCHEMA ".tables (partner_id bigint, schema_name name, table_name name,"
-	" digest bytea NOT NULL, columns bytea NOT NULL, own_digest bytea NOT NULL,"
-	" phase \"char\" NOT NULL, repeats boolean NOT NULL, started bigint NOT NULL,"
-	" cursor bytea NOT NULL, keys bytea NOT NULL,"
-	" PRIMARY KEY (partner_id, schema_name, table_name))",
-	"CREATE TABLE " RP_FEEDS_SCHEMA ".waiting (partner_id bigint, schema_name name,"
-	" table_name name, key_hash bytea, key bytea NOT NULL, key_values jsonb NOT NULL,"
-	" reason text NOT NULL, since timestamptz NOT NULL,"
-	" PRIMARY KEY (partner_id, schema_name, table_name, key_hash))",
-	"CREATE TABLE " RP_FEEDS_SCHEMA ".handovers (node_name name PRIMARY KEY,"
-	" handover bigint NOT NULL)",
-};
 
 static const char *const state_tables[] = {"positions", "tables", "waiting"};
 
@@ -58,65 +38,16 @@ static const char *const causes[] = {
 };
 
 void
-rp_feed_state_create(void)
-{
-	const char *grantees = rp_catalog_text(
-		"SELECT concat_ws(', ', 'PUBLIC', string_agg(DISTINCT quote_ident(rolname), ', '))"
-		" FROM pg_default_acl, aclexplode(defaclacl) a JOIN pg_roles r ON r.oid = a.grantee"
-		" WHERE NOT rolsuper",
-		NULL, 0);
-
-	for (size_t i = 0; i < lengthof(commands); i++)
-		rp_publish_command(commands[i]);
-	rp_publish_command(psprintf("REVOKE ALL ON SCHEMA " RP_FEEDS_SCHEMA " FROM %s", grantees));
-	rp_publish_command(
-		psprintf("REVOKE ALL ON ALL TABLES IN SCHEMA " RP_FEEDS_SCHEMA " FROM %s", grantees));
-	/* for pg_dump */
-	rp_publish_command("GRANT USAGE ON SCHEMA " RP_FEEDS_SCHEMA " TO pg_database_owner");
-	rp_publish_command("GRANT SELECT ON ALL TABLES IN SCHEMA " RP_FEEDS_SCHEMA
-					   " TO pg_database_owner");
-	CommandCounterIncrement();
-}
-
-void
-rp_feed_state_drop(void)
-{
-	rp_publish_command("DROP TABLE " RP_FEEDS_SCHEMA ".positions, " RP_FEEDS_SCHEMA
-					   ".tables, " RP_FEEDS_SCHEMA ".waiting, " RP_FEEDS_SCHEMA ".handovers");
-	rp_publish_command("DROP SCHEMA " RP_FEEDS_SCHEMA);
-	CommandCounterIncrement();
-}
-
-/* Our statements run as a superuser, and the owner of a table could make them run its code. */
-static void
-owners_check(void)
-{
-	static const char *const all[] = {"positions", "tables", "waiting", "handovers"};
-
-	for (size_t i = 0; i < lengthof(all); i++)
-	{
-		Oid table = rp_table_of(RP_FEEDS_SCHEMA, all[i]);
-
-		if (!OidIsValid(table) || !superuser_arg(rp_table_owner(table)) ||
-			!superuser_arg(rp_namespace_owner(get_rel_namespace(table))))
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("table " RP_FEEDS_SCHEMA ".%s is missing, or belongs to no superuser",
-						   all[i]),
-					errhint("Give the schema and its tables to a superuser."));
-	}
-}
-
-void
 rp_feed_state_open(RpCatalog *catalog)
 {
-	owners_check();
+	rp_feed_state_owners_check();
 	rp_catalog_open(catalog);
 }
 
 static uint64
 state_execute(const char *sql, int expected, const RpArg *args, int nargs)
 {
-	owners_check();
+	rp_feed_state_owners_check();
 	return rp_catalog_execute(sql, expected, args, nargs);
 }
 

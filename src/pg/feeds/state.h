@@ -55,11 +55,6 @@ typedef struct RpReceiverState
 	List *tables; /* RpReceivedTable * */
 } RpReceiverState;
 
-/* Create the tables of the state, as a schema change. ERROR if their schema exists. */
-void rp_feed_state_create(void);
-/* The reverse. ERROR if the schema has other objects. */
-void rp_feed_state_drop(void);
-
 /* Like rp_catalog_open(), for statements on these tables. ERROR unless a superuser owns them. */
 void rp_feed_state_open(RpCatalog *catalog);
 
