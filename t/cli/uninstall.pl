@@ -114,7 +114,7 @@ cases([],
 		program_like(on($g, 'a', $all, '--yes'), 0, qr/"a" is uninstalled/, 'the next run dissolves the group');
 		is($g->sql($_, 'TABLE placed'), 1, "$_ has the placed rows") foreach 'a', 'b';
 		my ($dump) = map { is_plain($g, $_) } $g->names;
-		like($dump, qr/late_v_relaxed_not_null/, 'a relaxed constraint stays');
+		like($dump, Replp2p->major < 18 ? qr/late_v_relaxed_not_null/ : qr/NOT NULL v NOT VALID/, 'a relaxed constraint stays');
 
 		my $plain = $g->{nodes}{plain} = Replp2p::Cluster->new('plain');
 		$plain->init;

@@ -180,7 +180,7 @@ $g->sql('b', 'INSERT INTO mail VALUES (5, NULL)');
 $g->sql('a', 'SET replp2p.ddl_lock = force;' . join '', map { "ALTER TABLE mail ALTER address $_ NOT NULL;" } qw(SET DROP SET SET));
 $g->sql('a', 'SELECT replp2p.resume_apply()');
 $g->sync;
-is($g->sql($_, $required), 'f|1', "SET NOT NULL, again and again: $_") foreach $g->names;
+is($g->sql($_, $required), Replp2p->major < 18 ? 'f|1' : 't|0', "SET NOT NULL, again and again: $_") foreach $g->names;
 everywhere('ALTER TABLE mail ALTER address DROP NOT NULL', $required, 'f|0', 'DROP NOT NULL ends the constraint that stands for it');
 
 #

@@ -258,7 +258,8 @@ foreach my $at ('a', 'b')
 {
 	foreach my $name ($g->names)
 	{
-		ok($g->eventually($name, "SELECT attnotnull FROM pg_attribute WHERE attrelid = 'strict_$at'::regclass AND attname = 'v'"),
+		ok($g->eventually($name, "SELECT attnotnull FROM pg_attribute WHERE attrelid = 'strict_$at'::regclass AND attname = 'v'
+			AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'n' AND NOT convalidated)"),
 			"change on $at: $name has NOT NULL again");
 		ok($g->eventually($name, "SELECT convalidated FROM pg_constraint WHERE conrelid = 'child_$at'::regclass AND contype = 'f'"),
 			"change on $at: the foreign key is valid again on $name");

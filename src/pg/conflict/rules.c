@@ -41,6 +41,7 @@
 #include "conflict/rules.h"
 #include "query/catalog.h"
 #include "query/partition_bound.h"
+#include "server/compat_values.h"
 #include "support/hash_table.h"
 #include "tables/placement_label.h"
 #include "tables/replica_identity.h"
@@ -247,7 +248,7 @@ column_required(Relation rel, const char *column, RpMergeKind merge)
 		why = "It is part of the partition key.";
 	else if (att->attgenerated != '\0')
 		why = "It is generated: every node computes it.";
-	else if (why == NULL && !att->attnotnull)
+	else if (why == NULL && !rp_column_is_never_null(RelationGetDescr(rel), attno - 1))
 	{
 		why = "It may be null.";
 		hint = "Set it NOT NULL on every node.";

@@ -33,7 +33,7 @@
 #include "query/pinned_name.h"
 #include "rights/owner.h"
 #include "schema/send/if_exists.h"
-#include "server/compat_statements.h"
+#include "server/compat_constraints.h"
 #include "server/compat_version.h"
 
 /*
@@ -66,21 +66,25 @@ column_is_checked(const ColumnDef *column)
 static bool
 part_needs_rows(const AlterTableCmd *part)
 {
-	switch (part->subtype)
+	switch (rp_part_demand(part))
 	{
-		case AT_AddConstraint:
+		case RP_DEMANDS_NOTHING:
+			return false;
+		case RP_DEMANDS_CONSTRAINT:
 			return !castNode(Constraint, part->def)->skip_validation;
-		case AT_AddColumn:
+		case RP_DEMANDS_COLUMN:
 			return column_is_checked(castNode(ColumnDef, part->def));
-		case AT_ValidateConstraint:
-		case AT_SetNotNull:
-		case AT_AlterColumnType:
-		case AT_AttachPartition:
-		case AT_SetUnLogged:
-			return true;
-		default:
-			return rp_part_sets_expression(part);
+		case RP_DEMANDS_NOT_NULL:
+		case RP_DEMANDS_VALID:
+		case RP_DEMANDS_ENFORCED:
+		case RP_DEMANDS_INHERITED:
+		case RP_DEMANDS_TYPE:
+		case RP_DEMANDS_EXPRESSION:
+		case RP_DEMANDS_BOUND:
+		case RP_DEMANDS_LOCAL_ROWS:
+			break;
 	}
+	return true;
 }
 
 /* Return whether a command is a schema change that can fail because of existing rows. */

@@ -29,9 +29,11 @@
 
 #include "placement/rows_check.h"
 #include "query/catalog.h"
+#include "query/constraint.h"
 #include "query/pinned_name.h"
 #include "query/tree_query.h"
 #include "rights/owner.h"
+#include "server/compat_constraints.h"
 #include "server/compat_statements.h"
 #include "server/compat_version.h"
 
@@ -155,21 +157,15 @@ added_check(Oid relation, const Constraint *constraint)
 static bool
 validated_check(Oid relation, const char *name)
 {
-	Oid id = get_relation_constraint_oid(relation, name, true);
-	HeapTuple tuple = OidIsValid(id) ? SearchSysCache1(CONSTROID, ObjectIdGetDatum(id)) : NULL;
-	bool is_check = HeapTupleIsValid(tuple) &&
-					((Form_pg_constraint) GETSTRUCT(tuple))->contype == CONSTRAINT_CHECK;
+	HeapTuple tuple = rp_constraint_row(relation, name);
 	Datum condition;
 	bool isnull;
 
-	if (is_check)
-	{
-		condition = SysCacheGetAttr(CONSTROID, tuple, Anum_pg_constraint_conbin, &isnull);
-		condition_check(relation, name, stringToNode(TextDatumGetCString(condition)));
-	}
-	if (HeapTupleIsValid(tuple))
-		ReleaseSysCache(tuple);
-	return is_check;
+	if (tuple == NULL || ((Form_pg_constraint) GETSTRUCT(tuple))->contype != CONSTRAINT_CHECK)
+		return false;
+	condition = SysCacheGetAttr(CONSTROID, tuple, Anum_pg_constraint_conbin, &isnull);
+	condition_check(relation, name, stringToNode(TextDatumGetCString(condition)));
+	return true;
 }
 
 /*
@@ -295,7 +291,8 @@ column_check(Oid relation, const ColumnDef *column)
 
 		if (constraint->contype == CONSTR_NOTNULL)
 			is_not_null = true;
-		else if (constraint->contype == CONSTR_GENERATED && rp_generated_is_stored(constraint))
+		else if (constraint->contype == CONSTR_GENERATED &&
+				 rp_generated_kind(constraint) == ATTRIBUTE_GENERATED_STORED)
 			generated = constraint->raw_expr;
 		else
 			return false;
@@ -314,21 +311,22 @@ column_check(Oid relation, const ColumnDef *column)
 bool
 rp_rows_check(Oid relation, const AlterTableCmd *change)
 {
-	switch (change->subtype)
+	switch (rp_part_demand(change))
 	{
-		case AT_SetNotNull:
+		case RP_DEMANDS_NOT_NULL:
 			if (get_attnum(relation, change->name) > 0)
 				nulls_check(relation, change->name, NULL);
 			return true;
-		case AT_AddColumn:
+		case RP_DEMANDS_COLUMN:
 			return column_check(relation, castNode(ColumnDef, change->def));
-		case AT_AddConstraint:
+		case RP_DEMANDS_CONSTRAINT:
 			return added_check(relation, castNode(Constraint, change->def));
-		case AT_ValidateConstraint:
-			return validated_check(relation, change->name);
-		case AT_AlterColumnType:
+		case RP_DEMANDS_VALID:
+		case RP_DEMANDS_ENFORCED:
+			return validated_check(relation, rp_part_constraint_name(change));
+		case RP_DEMANDS_TYPE:
 			return type_check(relation, change);
-		default:
+		default: /* the caller refuses it */
 			return false;
 	}
 }

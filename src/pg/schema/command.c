@@ -14,7 +14,7 @@
 #include "parser/parser.h"
 
 #include "schema/command.h"
-#include "server/compat_statements.h"
+#include "server/compat_constraints.h"
 #include "tables/placement_label.h"
 
 static RpCommandKind kind_of_object(ObjectType type);
@@ -502,7 +502,8 @@ rp_command_redefined_columns(const Node *statement)
 	{
 		const AlterTableCmd *part = lfirst(cell);
 
-		if (part->subtype == AT_AlterColumnType || rp_part_sets_expression(part))
+		if (rp_part_demand(part) == RP_DEMANDS_TYPE ||
+			rp_part_demand(part) == RP_DEMANDS_EXPRESSION)
 			names = lappend(names, makeString(part->name));
 	}
 	return names;

@@ -42,6 +42,7 @@
 #include "schema/facts/expression_text.h"
 #include "schema/relation_definition.h"
 #include "sequences/divide.h"
+#include "server/compat_constraints.h"
 #include "server/compat_values.h"
 #include "support/texts.h"
 #include "values/datum_text.h"
@@ -282,13 +283,14 @@ default_describe(RpDefinition *definition, const Row *row)
 					  NULL);
 }
 
-/* NOT NULL counts with its column, and a constraint trigger with the triggers. */
+/* A valid NOT NULL counts with its column, and a constraint trigger with the triggers. */
 static void
 constraint_describe(RpDefinition *definition, const Row *row)
 {
 	Form_pg_constraint form = FORM(pg_constraint, row);
 
-	if (strchr("cfpux", form->contype) == NULL)
+	if (form->contype == CONSTRAINT_TRIGGER ||
+		(form->contype == CONSTRAINT_NOTNULL && form->convalidated))
 		return;
 	rp_definition_add(definition,
 					  psprintf("constraint %s %s", quote_identifier(NameStr(form->conname)),

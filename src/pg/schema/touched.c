@@ -11,6 +11,8 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/table.h"
 #include "access/htup_details.h"
 #include "access/transam.h"
 #include "catalog/catalog.h"
@@ -33,7 +35,9 @@
 #include "nodes/makefuncs.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
 #include "node/workers/worker.h"
@@ -42,6 +46,7 @@
 #include "schema/command.h"
 #include "schema/temporary.h"
 #include "schema/touched.h"
+#include "server/compat_constraints.h"
 #include "support/depend.h"
 #include "support/hash_table.h"
 #include "support/texts.h"
@@ -326,6 +331,30 @@ is_of_extension(const ObjectAddress *object)
 	return OidIsValid(getExtensionOfObject(object->classId, table));
 }
 
+/*
+ * List the table of a new NOT NULL constraint. For ADD CONSTRAINT, the server does not report that
+ * it alters the column in each child. The new row is not yet visible to the catalog caches.
+ */
+static void
+not_null_table_list(RpTouched *touched, Oid constraint)
+{
+	Relation catalog = table_open(ConstraintRelationId, AccessShareLock);
+	const FormData_pg_constraint *form;
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple row;
+
+	ScanKeyInit(&key, Anum_pg_constraint_oid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(constraint));
+	scan = systable_beginscan(catalog, ConstraintOidIndexId, true, SnapshotSelf, 1, &key);
+	row = systable_getnext(scan);
+	form = row != NULL ? (Form_pg_constraint) GETSTRUCT(row) : NULL;
+	if (form != NULL && form->contype == CONSTRAINT_NOTNULL && OidIsValid(form->conrelid))
+		relation_list(touched, form->conrelid);
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+}
+
 /* Add an object that is created, altered, or about to be dropped. */
 static void
 object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *object, void *arg)
@@ -334,6 +363,9 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 
 	if (object->classId == RelationRelationId)
 		relation_list(touched, object->objectId);
+	if (RP_NOT_NULL_IS_CONSTRAINT && object->classId == ConstraintRelationId &&
+		access == OAT_POST_CREATE)
+		not_null_table_list(touched, object->objectId);
 	if (object->classId == InheritsRelationId)
 		touched->inheriting = lappend_oid(touched->inheriting, object->objectId);
 	if (object->classId == NamespaceRelationId && access == OAT_POST_ALTER)

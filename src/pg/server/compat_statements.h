@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "catalog/pg_attribute.h"
 #include "commands/defrem.h"
 #include "nodes/parsenodes.h"
 
@@ -30,40 +31,14 @@ rp_grant_role_options_clear(GrantRoleStmt *statement)
 #endif
 }
 
-/*
- * Return whether a subcommand of ALTER TABLE is SET EXPRESSION, which changes the expression of a
- * generated column. It exists from PostgreSQL 17 on. `part` must not be NULL.
- */
-static inline bool
-rp_part_sets_expression(const AlterTableCmd *part)
-{
-#if PG_VERSION_NUM >= 170000
-	return part->subtype == AT_SetExpression;
-#else
-	return part == NULL;
-#endif
-}
-
-/* Return whether a GENERATED constraint defines a stored column, as opposed to a virtual one. */
-static inline bool
-rp_generated_is_stored(const Constraint *constraint)
+/* Return the value of pg_attribute.attgenerated for a GENERATED constraint. */
+static inline char
+rp_generated_kind(const Constraint *constraint)
 {
 #if PG_VERSION_NUM >= 180000
-	return constraint->generated_kind == ATTRIBUTE_GENERATED_STORED;
+	return constraint->generated_kind;
 #else
-	return constraint->contype == CONSTR_GENERATED;
-#endif
-}
-
-/*
- * Mark a constraint that was built without the parser as enforced. From PostgreSQL 18 on, a
- * constraint can be NOT ENFORCED.
- */
-static inline void
-rp_constraint_enforce(Constraint *constraint)
-{
-#if PG_VERSION_NUM >= 180000
-	constraint->is_enforced = true;
+	return ATTRIBUTE_GENERATED_STORED;
 #endif
 }
 

@@ -34,6 +34,7 @@
 #include "schema/late_rows/columns.h"
 #include "schema/late_rows/proofs.h"
 #include "server/compat_tables.h"
+#include "server/compat_values.h"
 
 /* Return whether a valid CHECK uses one of these columns, as pull_varattnos() numbers them. */
 static bool
@@ -72,9 +73,7 @@ not_null_check(Relation rel, AttrNumber column)
 {
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), column - 1);
 
-	/* a virtual column is stored as NULL */
-	if (att->attnotnull &&
-		(!att->attgenerated || att->attgenerated == ATTRIBUTE_GENERATED_STORED) &&
+	if (rp_column_is_never_null(RelationGetDescr(rel), column - 1) &&
 		has_proof(rel, bms_make_singleton(column - FirstLowInvalidHeapAttributeNumber)) &&
 		has_null(rel, column))
 		ereport(ERROR, errcode(ERRCODE_NOT_NULL_VIOLATION),

@@ -12,15 +12,20 @@
  *							 them again: they become NOT VALID, too. Up to PostgreSQL 17, the
  *							 foreign key of a partitioned table cannot be NOT VALID. It is added
  *							 without a check, and dropped and added again for such a change.
- *	  SET NOT NULL			 On both nodes it becomes CHECK (column IS NOT NULL) NOT VALID. The
- *							 server relies on a NOT NULL column having no NULL, so none is ever
- *							 stored in one. The same holds for a new column without a default.
+ *	  ENFORCED				 The same. The server cannot enforce a constraint without a check,
+ *							 so that is done after the command.
+ *	  NOT NULL				 On both nodes it becomes NOT VALID, because the server relies on a
+ *							 valid one. The same holds for a new column without a default. Up to
+ *							 PostgreSQL 17, CHECK (column IS NOT NULL) NOT VALID stands in for it.
+ *							 A newer server can have such a stand-in from a join or an upgrade.
  *
  * A CHECK is also added NOT VALID if it reads a table of which this node has no replica.
  * CHECK and NOT NULL are also relaxed if displaced rows may violate them (unseen_rows.c).
  *
  * New rows are checked in any case. Once no older row can arrive, each node tries to validate the
  * constraint, and to set NOT NULL again. That succeeds when somebody has corrected the rows.
+ * A NOT NULL that is NOT VALID is tried earlier: a command that adds a primary key fails until it
+ * is valid, and another late row can relax it again.
  *
  * Called by receive.c and publish.c, and by the apply worker.
  */
@@ -54,27 +59,29 @@
 
 #include "node/workers/worker.h"
 #include "query/catalog.h"
+#include "query/constraint.h"
 #include "query/old_blockers.h"
 #include "query/pinned_name.h"
 #include "query/sql_command.h"
 #include "rights/owner.h"
 #include "schema/command.h"
+#include "schema/late_rows/not_valid.h"
 #include "schema/late_rows/proofs.h"
 #include "schema/late_rows/relax.h"
 #include "schema/late_rows/translate.h"
-#include "server/compat_statements.h"
+#include "server/compat_constraints.h"
 #include "support/attempt.h"
 #include "support/monotonic.h"
 
 #define UPKEEP_INTERVAL_US ((int64) 10000000)
 #define LOCK_TIMEOUT "1s"
 
-/* A foreign key that is dropped while a command runs. */
+/* A foreign key that is dropped while a command runs, or a constraint to enforce after it. */
 typedef struct Key
 {
 	Oid table;
 	char name[NAMEDATALEN];
-	char *command; /* that sets it again */
+	char *command; /* that sets it again; NULL if it was not dropped */
 	char *comment; /* or NULL */
 } Key;
 
@@ -84,15 +91,17 @@ typedef struct Column
 	const char *name;
 } Column;
 
-static bool any = true; /* a constraint may be relaxed; true until the table was read */
+static bool any = true;         /* a constraint may be relaxed; true until the table was read */
+static int64 next_early_us = 0; /* of the next upkeep while older rows may arrive */
 
-static AlterTableCmd *not_null_replace(const AlterTableStmt *statement, const char *column_name);
+static AlterTableCmd *stand_in_add(const AlterTableStmt *statement, const char *column_name);
 static void stand_ins_drop(const AlterTableStmt *statement, Oid table);
 static void constraints_relax(Oid table);
-static List *keys_drop(Oid table);
-static void key_set(const Key *key);
+static List *keys_drop(Oid table, const char *name);
+static void key_set(const Key *key, bool enforces);
 static const char *column_of(Oid relation, const char *constraint);
 static void note(Oid relation, const char *constraint, const char *column);
+static void table_lock(Oid relation);
 static void alter(Oid relation, const char *change, Oid referenced);
 static void restore(Oid relation, const char *constraint, const char *column);
 
@@ -145,61 +154,153 @@ column_is_filled(const ColumnDef *column)
 	return false;
 }
 
-/* Relax the constraints of a new column. Return whether it has lost NOT NULL. */
-static bool
-column_relax(ColumnDef *column, Oid table)
+static AlterTableCmd *
+part_make(AlterTableType type, char *name, Constraint *constraint)
 {
-	int n = list_length(column->constraints);
+	AlterTableCmd *part = makeNode(AlterTableCmd);
+
+	part->subtype = type;
+	part->name = name;
+	part->def = (Node *) constraint;
+	part->behavior = DROP_RESTRICT;
+	return part;
+}
+
+/* Return a NOT NULL constraint with a name, or with the default one for NULL. */
+static Constraint *
+not_null_make(char *name, bool is_no_inherit)
+{
+	Constraint *constraint = makeNode(Constraint);
+
+	constraint->contype = CONSTR_NOTNULL;
+	constraint->conname = name;
+	constraint->is_no_inherit = is_no_inherit;
+	constraint->location = -1;
+	return constraint;
+}
+
+/* Return the subcommand that adds a NOT NULL constraint to a column without a check. */
+static AlterTableCmd *
+not_null_add(const AlterTableStmt *statement, char *column, Constraint *constraint)
+{
+	if (!RP_NOT_NULL_IS_CONSTRAINT)
+		return stand_in_add(statement, column);
+	constraint->keys = list_make1(makeString(column));
+	constraint->skip_validation = true;
+	constraint->initially_valid = false;
+	rp_constraint_enforce(constraint);
+	return part_make(AT_AddConstraint, NULL, constraint);
+}
+
+/* Return the subcommand that replaces SET NOT NULL, which also validates an existing constraint. */
+static AlterTableCmd *
+not_null_set(const AlterTableStmt *statement, Oid table, char *column)
+{
+	const FormData_pg_constraint *present = rp_not_null_constraint(table, column);
+	bool is_only = !statement->relation->inh && find_inheritance_children(table, NoLock) != NIL;
+
+	if (present != NULL && !present->convalidated)
+		note(table, NameStr(present->conname), "");
+	return not_null_add(statement, column,
+						not_null_make(NULL, present != NULL ? present->connoinherit : is_only));
+}
+
+/* Return the subcommands that replace ALTER CONSTRAINT ... INHERIT. */
+static List *
+not_null_inherit(const AlterTableStmt *statement, Oid table, AlterTableCmd *part)
+{
+	char *name = rp_part_constraint_name(part);
+	HeapTuple row = rp_constraint_row(table, name);
+
+	if (row == NULL || !((Form_pg_constraint) GETSTRUCT(row))->connoinherit)
+		return list_make1(part);
+	return list_make2(part_make(AT_DropConstraint, name, NULL),
+					  not_null_add(statement, get_attname(table, rp_not_null_column(row), false),
+								   not_null_make(name, false)));
+}
+
+/* Relax the constraints of a new column. Return the subcommands that replace its NOT NULL. */
+static List *
+column_relax(const AlterTableStmt *statement, Oid table, const AlterTableCmd *part)
+{
+	ColumnDef *column = castNode(ColumnDef, part->def);
+	List *added = NIL;
 	ListCell *cell;
 
+	if (part->missing_ok && get_attnum(table, column->colname) != InvalidAttrNumber)
+		return NIL;
 	foreach(cell, column->constraints)
 	{
-		validation_skip(lfirst(cell), table);
-		if (lfirst_node(Constraint, cell)->contype == CONSTR_NOTNULL && !column_is_filled(column))
-			column->constraints = foreach_delete_current(column->constraints, cell);
+		Constraint *constraint = lfirst_node(Constraint, cell);
+
+		validation_skip(constraint, table);
+		if (constraint->contype != CONSTR_NOTNULL || column_is_filled(column))
+			continue;
+		added = list_make1(not_null_add(statement, column->colname, constraint));
+		column->constraints = foreach_delete_current(column->constraints, cell);
 	}
-	return list_length(column->constraints) < n;
+	return added;
+}
+
+static Key *
+key_to_enforce(Oid table, const char *name)
+{
+	Key *key = palloc0_object(Key);
+
+	key->table = table;
+	strlcpy(key->name, name, NAMEDATALEN);
+	return key;
+}
+
+/* Return the subcommands that replace `part`. Add to *keys what remains to be done after them. */
+static List *
+part_relax(const AlterTableStmt *statement, Oid table, AlterTableCmd *part, List **keys)
+{
+	Constraint *added = (Constraint *) part->def;
+
+	switch (rp_part_demand(part))
+	{
+		case RP_DEMANDS_NOT_NULL:
+			return list_make1(not_null_set(statement, table, part->name));
+		case RP_DEMANDS_INHERITED:
+			return not_null_inherit(statement, table, part);
+		case RP_DEMANDS_CONSTRAINT:
+			if (added->contype == CONSTR_NOTNULL)
+				return list_make1(not_null_add(statement, strVal(linitial(added->keys)), added));
+			validation_skip(added, table);
+			break;
+		case RP_DEMANDS_COLUMN:
+			return lcons(part, column_relax(statement, table, part));
+		case RP_DEMANDS_TYPE:
+		case RP_DEMANDS_EXPRESSION:
+			constraints_relax(table);
+			*keys = list_concat(keys_drop(table, ""), *keys);
+			break;
+		case RP_DEMANDS_VALID:
+			note(table, part->name, column_of(table, part->name));
+			return NIL;
+		case RP_DEMANDS_ENFORCED:
+			*keys = lappend(*keys, key_to_enforce(table, rp_part_constraint_name(part)));
+			return rp_part_enforced_remove(part) ? list_make1(part) : NIL;
+		case RP_DEMANDS_BOUND: /* partitions.c */
+		case RP_DEMANDS_LOCAL_ROWS:
+		case RP_DEMANDS_NOTHING:
+			break;
+	}
+	return list_make1(part);
 }
 
 List *
 rp_relax_command(AlterTableStmt *statement, Oid table)
 {
+	List *parts = NIL;
 	List *keys = NIL;
 	ListCell *cell;
 
 	stand_ins_drop(statement, table);
 	foreach(cell, statement->cmds)
-	{
-		AlterTableCmd *part = lfirst(cell);
-		Constraint *constraint = (Constraint *) part->def;
-
-		if (part->subtype == AT_SetNotNull)
-			lfirst(cell) = not_null_replace(statement, part->name);
-		else if (part->subtype == AT_AddConstraint && constraint->contype == CONSTR_NOTNULL)
-			lfirst(cell) = not_null_replace(statement, strVal(linitial(constraint->keys)));
-		else if (part->subtype == AT_AddConstraint)
-			validation_skip(constraint, table);
-		else if (part->subtype == AT_AddColumn)
-		{
-			ColumnDef *column = castNode(ColumnDef, part->def);
-			bool exists =
-				part->missing_ok && get_attnum(table, column->colname) != InvalidAttrNumber;
-
-			if (!exists && column_relax(column, table))
-				statement->cmds =
-					lappend(statement->cmds, not_null_replace(statement, column->colname));
-		}
-		else if (part->subtype == AT_AlterColumnType)
-		{
-			constraints_relax(table);
-			keys = list_concat(keys, keys_drop(table));
-		}
-		else if (part->subtype == AT_ValidateConstraint)
-		{
-			note(table, part->name, column_of(table, part->name));
-			statement->cmds = foreach_delete_current(statement->cmds, cell);
-		}
-	}
+		parts = list_concat(parts, part_relax(statement, table, lfirst(cell), &keys));
+	statement->cmds = parts;
 	return keys;
 }
 
@@ -288,12 +389,15 @@ constraints_relax(Oid table)
 	CommandCounterIncrement();
 }
 
-/* Drop the foreign keys between this table and partitioned ones. Return them: Key *. */
+/*
+ * Drop the named foreign key of a table; or for "", those between this table and partitioned ones.
+ * Return them: Key *.
+ */
 static List *
-keys_drop(Oid table)
+keys_drop(Oid table, const char *name)
 {
 	MemoryContext caller = CurrentMemoryContext;
-	RpArg args[] = {rp_arg_oid(table)};
+	RpArg args[] = {rp_arg_oid(table), rp_arg_name(name)};
 	List *keys = NIL;
 	ListCell *cell;
 	RpCatalog catalog;
@@ -304,8 +408,9 @@ keys_drop(Oid table)
 		ALTERED
 		" SELECT o.conrelid, o.conname, o.oid, obj_description(o.oid, 'pg_constraint'), o.confrelid"
 		" FROM pg_constraint o JOIN pg_class c ON c.oid = o.conrelid"
-		" WHERE o.contype = 'f' AND o.conparentid = 0 AND c.relkind = 'p'"
-		" AND (o.conrelid IN (TABLE altered) OR o.confrelid IN (TABLE altered))",
+		" WHERE o.contype = 'f' AND o.conparentid = 0"
+		" AND (o.conrelid = $1 AND o.conname = $2 OR $2 = '' AND c.relkind = 'p'"
+		"  AND (o.conrelid IN (TABLE altered) OR o.confrelid IN (TABLE altered)))",
 		SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
@@ -332,18 +437,23 @@ keys_drop(Oid table)
 }
 
 /*
- * Set a foreign key again, as the owner of the table. It is marked as valid, and the server does
- * not check it.
+ * Set a foreign key again, as the owner of the table. The server does not check it. It is marked
+ * as before; or with `enforces`, as enforced and NOT VALID.
  */
 static void
-key_set(const Key *key)
+key_set(const Key *key, bool enforces)
 {
 	PlannedStmt *planned = makeNode(PlannedStmt);
 	AlterTableStmt *statement = castNode(AlterTableStmt, rp_command_parse(key->command)->stmt);
+	Constraint *added = castNode(Constraint, linitial_node(AlterTableCmd, statement->cmds)->def);
 	RpOwner before;
 
-	castNode(Constraint, linitial_node(AlterTableCmd, statement->cmds)->def)->skip_validation =
-		true;
+	added->skip_validation = true;
+	if (enforces)
+	{
+		rp_constraint_enforce(added);
+		added->initially_valid = false;
+	}
 	planned->commandType = CMD_UTILITY;
 	planned->canSetTag = true;
 	planned->utilityStmt = (Node *) statement;
@@ -357,11 +467,38 @@ key_set(const Key *key)
 					   ConstraintRelationId, 0, key->comment);
 }
 
+/* Enforce a constraint as NOT VALID. A foreign key needs triggers, so it is added again. */
+static void
+constraint_enforce(Oid table, const char *name)
+{
+	const FormData_pg_constraint *named = rp_constraint_find(table, name);
+	ListCell *cell;
+
+	if (named == NULL || rp_constraint_is_enforced(named))
+		return;
+	if (named->contype == CONSTRAINT_FOREIGN)
+	{
+		foreach(cell, keys_drop(table, name))
+			key_set(lfirst(cell), true);
+		note(table, name, "");
+		return;
+	}
+	foreach(cell, named->connoinherit ? list_make1_oid(table)
+									  : find_all_inheritors(table, AccessExclusiveLock, NULL))
+	{
+		const FormData_pg_constraint *check = rp_constraint_find(lfirst_oid(cell), name);
+
+		if (check == NULL || rp_constraint_is_enforced(check))
+			continue;
+		rp_not_valid_set(check);
+		note(check->conrelid, name, "");
+	}
+}
+
 /* Return ADD CONSTRAINT ... CHECK (column IS NOT NULL) NOT VALID. */
 static AlterTableCmd *
-not_null_replace(const AlterTableStmt *statement, const char *column_name)
+stand_in_add(const AlterTableStmt *statement, const char *column_name)
 {
-	AlterTableCmd *check = makeNode(AlterTableCmd);
 	Constraint *constraint = makeNode(Constraint);
 	A_Const *null = makeNode(A_Const);
 	ColumnRef *column = makeNode(ColumnRef);
@@ -378,10 +515,7 @@ not_null_replace(const AlterTableStmt *statement, const char *column_name)
 		(Node *) makeSimpleA_Expr(AEXPR_DISTINCT, "=", (Node *) column, (Node *) null, -1);
 	constraint->skip_validation = true;
 	constraint->location = -1;
-	check->subtype = AT_AddConstraint;
-	check->def = (Node *) constraint;
-	check->behavior = DROP_RESTRICT;
-	return check;
+	return part_make(AT_AddConstraint, NULL, constraint);
 }
 
 void
@@ -390,7 +524,14 @@ rp_relax_note(const RpTouched *touched, const List *keys)
 	ListCell *cell;
 
 	foreach(cell, keys)
-		key_set(lfirst(cell));
+	{
+		const Key *key = lfirst(cell);
+
+		if (key->command != NULL)
+			key_set(key, false);
+		else
+			constraint_enforce(key->table, key->name);
+	}
 	foreach(cell, touched->objects)
 	{
 		const ObjectAddress *object = lfirst(cell);
@@ -404,7 +545,8 @@ rp_relax_note(const RpTouched *touched, const List *keys)
 			Form_pg_constraint constraint = (Form_pg_constraint) GETSTRUCT(tuple);
 			char *name = pstrdup(NameStr(constraint->conname));
 			Oid relation = constraint->conrelid;
-			bool relaxed = !constraint->convalidated && OidIsValid(relation);
+			bool relaxed = !constraint->convalidated && rp_constraint_is_enforced(constraint) &&
+						   OidIsValid(relation);
 
 			ReleaseSysCache(tuple);
 			if (relaxed)
@@ -442,6 +584,7 @@ note(Oid relation, const char *constraint, const char *column)
 		" VALUES ($1, $2, $3) ON CONFLICT DO NOTHING",
 		SPI_OK_INSERT, args, lengthof(args));
 	any = true;
+	next_early_us = rp_monotonic_us() + UPKEEP_INTERVAL_US; /* the late row comes first */
 }
 
 /* Return whether a column is NOT NULL in a table and in all its descendants. */
@@ -500,6 +643,77 @@ not_null_relax(void *arg)
 	note(column->table, constraint, column->name);
 }
 
+/* Replace NOT NULL by its stand-in, if a row had not seen it. Return whether that was done. */
+static bool
+stand_in_substitute(Oid relation, const char *name, const RpSlotVersion *version,
+					const P2pVector *deps)
+{
+	Oid top;
+
+	if (!rp_translate_may_be_null(relation, name, version, deps) ||
+		!is_not_null_below(relation, name))
+		return false;
+	top = not_null_source(relation, name, version, deps);
+	/* a sibling can have another owner, or a key on the column */
+	if (top == relation || !rp_attempt_catch_lasting(not_null_relax, &(Column) {top, name}))
+		not_null_relax(&(Column) {relation, name});
+	return true;
+}
+
+/*
+ * Remove the chosen replica identities that use a column, in a table and its descendants. A node
+ * that had the NULL first has not accepted them (schema/send/key_index.c).
+ */
+static void
+chosen_keys_remove(Oid table, const char *column)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	RpArg args[] = {rp_arg_oid(table), rp_arg_name(column)};
+	RpCatalog catalog;
+	List *tables;
+	ListCell *cell;
+
+	rp_catalog_open(&catalog);
+	tables = rp_column_oids(
+		rp_catalog_run(ALTERED " DELETE FROM replp2p.chosen_keys USING pg_index"
+							   " JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY (indkey)"
+							   " WHERE indrelid = relation AND indrelid IN (TABLE altered)"
+							   " AND indisreplident AND attname = $2 RETURNING indrelid",
+					   SPI_OK_DELETE_RETURNING, args, lengthof(args)),
+		caller);
+	rp_catalog_close(&catalog);
+	foreach(cell, tables)
+		alter(lfirst_oid(cell), "REPLICA IDENTITY DEFAULT", InvalidOid);
+}
+
+/* Make NOT NULL constraints NOT VALID, if a row had not seen them. Return whether that was done. */
+static bool
+not_null_invalidate(Oid relation, const char *column, const RpSlotVersion *version,
+					const P2pVector *deps)
+{
+	List *tables = rp_not_null_tables(relation, column);
+	bool is_late = false;
+	ListCell *cell;
+
+	foreach(cell, tables)
+		is_late |= rp_translate_may_be_null(lfirst_oid(cell), column, version, deps);
+	foreach(cell, is_late ? tables : NIL)
+	{
+		Oid table = lfirst_oid(cell);
+		const FormData_pg_constraint *constraint;
+
+		table_lock(table);
+		chosen_keys_remove(table, column);
+		constraint = rp_not_null_constraint(table, column);
+		if (constraint == NULL || rp_not_null_is_required(table, column))
+			ereport(ERROR, errcode(ERRCODE_NOT_NULL_VIOLATION),
+					errmsg("cannot relax the not-null constraint of column \"%s\"", column));
+		rp_not_valid_set(constraint);
+		note(table, NameStr(constraint->conname), "");
+	}
+	return is_late;
+}
+
 bool
 rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 				 const P2pVector *deps)
@@ -515,17 +729,10 @@ rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 		StartTransactionCommand();
 		PushActiveSnapshot(GetTransactionSnapshot());
 		if (ConditionalLockRelationOid(relation, AccessExclusiveLock) &&
-			(name = get_attname(relation, column, true)) != NULL &&
-			rp_translate_may_be_null(relation, name, version, deps) &&
-			is_not_null_below(relation, name))
-		{
-			Oid top = not_null_source(relation, name, version, deps);
-
-			/* a sibling can have another owner, or a key on the column */
-			if (top == relation || !rp_attempt_catch_lasting(not_null_relax, &(Column) {top, name}))
-				not_null_relax(&(Column) {relation, name});
-			relaxed = true;
-		}
+			(name = get_attname(relation, column, true)) != NULL)
+			relaxed = RP_NOT_NULL_IS_CONSTRAINT
+						  ? not_null_invalidate(relation, name, version, deps)
+						  : stand_in_substitute(relation, name, version, deps);
 		PopActiveSnapshot();
 		CommitTransactionCommand();
 	}
@@ -545,7 +752,9 @@ rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 void
 rp_relax_upkeep(bool older_rows_may_arrive)
 {
-	static int64 next_us = 0;
+	static int64 next_late_us = 0;
+	int64 *next_us = older_rows_may_arrive ? &next_early_us : &next_late_us;
+	RpArg only_not_null = rp_arg_bool(older_rows_may_arrive);
 	MemoryContext caller = CurrentMemoryContext;
 	RpCatalog catalog;
 	Oid *relations;
@@ -553,9 +762,10 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 	uint64 n;
 
 	Assert(rp_worker_is(RP_WORKER_APPLY) && !IsTransactionOrTransactionBlock());
-	if (!any || older_rows_may_arrive || rp_monotonic_us() < next_us)
+	if (!any || (older_rows_may_arrive && !RP_NOT_NULL_IS_CONSTRAINT) ||
+		rp_monotonic_us() < *next_us)
 		return;
-	next_us = rp_monotonic_us() + UPKEEP_INTERVAL_US;
+	*next_us = rp_monotonic_us() + UPKEEP_INTERVAL_US;
 	StartTransactionCommand();
 	rp_catalog_open(&catalog);
 	/* the column may have another name by now, and a user can choose the name of a stand-in */
@@ -565,10 +775,10 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 		" FROM replp2p.relaxed_constraints"
 		" JOIN pg_catalog.pg_constraint c ON c.conrelid = relation AND c.conname = constraint_name"
 		" LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = relation AND a.attnum = c.conkey[1]"
-		" WHERE contype <> 'c' OR conrelid NOT IN ("
+		" WHERE (contype = 'n' OR NOT $1) AND (contype = 'f' OR conrelid NOT IN ("
 		"  WITH RECURSIVE above AS (SELECT relation::oid AS id FROM replp2p.displaced_rows"
-		"  UNION SELECT inhparent FROM pg_inherits JOIN above ON inhrelid = id) TABLE above)",
-		SPI_OK_SELECT, NULL, 0);
+		"  UNION SELECT inhparent FROM pg_inherits JOIN above ON inhrelid = id) TABLE above))",
+		SPI_OK_SELECT, &only_not_null, 1);
 	relations = MemoryContextAlloc(caller, sizeof(Oid) * (n + 1));
 	names = MemoryContextAlloc(caller, sizeof(char *) * 2 * (n + 1));
 	for (uint64 i = 0; i < n; i++)
@@ -578,11 +788,21 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 		names[2 * i + 1] = MemoryContextStrdup(caller, NameStr(*DatumGetName(rp_column(i, 3))));
 	}
 	rp_catalog_close(&catalog);
-	any = n > 0 || rp_catalog_has_row("displaced_rows");
+	any = n > 0 || older_rows_may_arrive || rp_catalog_has_row("displaced_rows");
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(caller);
 	for (uint64 i = 0; i < n; i++)
 		restore(relations[i], names[2 * i], names[2 * i + 1]);
+}
+
+/* Lock a table for ALTER TABLE. ERROR if a client has locked it. */
+static void
+table_lock(Oid relation)
+{
+	if (rp_old_blockers_remain(RP_TASK_CONSTRAINT, relation) ||
+		!ConditionalLockRelationOid(relation, AccessExclusiveLock))
+		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+				errmsg("could not lock table %s", rp_pinned_name(relation)));
 }
 
 /*
@@ -597,10 +817,7 @@ alter(Oid relation, const char *change, Oid referenced)
 	Relation rel;
 	RpOwner before;
 
-	if (rp_old_blockers_remain(RP_TASK_CONSTRAINT, relation) ||
-		!ConditionalLockRelationOid(relation, AccessExclusiveLock))
-		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-				errmsg("could not lock table %s", table));
+	table_lock(relation);
 	rel = table_open(relation, NoLock);
 	rp_owner_begin_statement(rel->rd_rel->relowner, &before);
 	table_close(rel, NoLock);
@@ -619,15 +836,6 @@ alter(Oid relation, const char *change, Oid referenced)
 	}
 	PG_END_TRY();
 	rp_owner_end(&before);
-}
-
-/* Return the table to which a foreign key refers, or InvalidOid for another constraint. */
-static Oid
-referenced_by(Oid relation, const char *constraint)
-{
-	return GetSysCacheOid1(CONSTROID, Anum_pg_constraint_confrelid,
-						   ObjectIdGetDatum(
-							   get_relation_constraint_oid(relation, constraint, false)));
 }
 
 static void
@@ -653,6 +861,7 @@ restore(Oid relation, const char *constraint, const char *column)
 	PG_TRY();
 	{
 		RpArg args[] = {rp_arg_oid(relation), rp_arg_name(constraint)};
+		const FormData_pg_constraint *row;
 
 		SetCurrentStatementStartTimestamp();
 		StartTransactionCommand();
@@ -660,8 +869,11 @@ restore(Oid relation, const char *constraint, const char *column)
 		pgstat_report_activity(STATE_RUNNING, /* for health() */
 							   psprintf("ALTER TABLE %s VALIDATE CONSTRAINT %s",
 										get_rel_name(relation), quote_identifier(constraint)));
-		alter(relation, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)),
-			  referenced_by(relation, constraint));
+		row = rp_constraint_find(relation, constraint);
+		/* a later command can have made it NOT ENFORCED */
+		if (row != NULL && rp_constraint_is_enforced(row))
+			alter(relation, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)),
+				  row->confrelid);
 		if (column[0] != '\0')
 			not_null_restore(relation, constraint, column);
 		(void) rp_catalog_execute("DELETE FROM replp2p.relaxed_constraints"

@@ -25,14 +25,14 @@ bool rp_relax_helps(Node *statement, int sqlerrcode);
 /*
  * Modify the parse tree of an ALTER TABLE so that its constraints are checked for new rows only.
  * Existing constraints that the command would check again are relaxed, too. Foreign keys that
- * cannot be relaxed are dropped. Returns the dropped foreign keys, for rp_relax_note().
+ * cannot be relaxed are dropped. Returns what remains to be done, for rp_relax_note().
  */
 List *rp_relax_command(AlterTableStmt *statement, Oid table);
 
 /*
  * Record the constraints that rp_relax_command() has relaxed, so that they are validated later.
- * Also creates the foreign keys in `keys` again, which that function has dropped. Call this after
- * the relaxed command has run.
+ * Also creates the foreign keys again that it has dropped, and enforces constraints. `keys` is its
+ * result. Call this after the relaxed command has run.
  */
 void rp_relax_note(const RpTouched *touched, const List *keys);
 
@@ -53,8 +53,8 @@ bool rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *vers
 					  const P2pVector *deps);
 
 /*
- * Try to validate the relaxed constraints. Does nothing if older_rows_may_arrive is true. The apply
- * worker calls this between transactions.
+ * Try to validate the relaxed constraints. If older_rows_may_arrive is true, that concerns only NOT
+ * NULL constraints. The apply worker calls this between transactions.
  */
 void rp_relax_upkeep(bool older_rows_may_arrive);
 

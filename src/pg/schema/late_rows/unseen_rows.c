@@ -16,53 +16,68 @@
 #include "executor/executor.h"
 #include "nodes/makefuncs.h"
 #include "utils/lsyscache.h"
-#include "utils/syscache.h"
 
 #include "conflict/displaced.h"
 #include "query/catalog.h"
+#include "query/constraint.h"
 #include "rights/owner.h"
 #include "schema/late_rows/domain_rows.h"
 #include "schema/late_rows/unseen_rows.h"
+#include "server/compat_constraints.h"
 #include "support/attempt.h"
 #include "support/scratch.h"
 
+/* How a subcommand constrains displaced rows: the list of RpUnseenRows that gets its tables. */
+typedef enum RowLimit
+{
+	LIMIT_NONE,
+	LIMIT_BY_CHECK,
+	LIMIT_BY_VALUE
+} RowLimit;
+
 /* A unique constraint is checked when a row comes back, and orphans are found in another way. */
 static bool
-is_validated_check(const Constraint *added)
+is_validated(const Constraint *added, ConstrType type)
 {
-	return added->contype == CONSTR_CHECK && !added->skip_validation;
+	return added->contype == type && !added->skip_validation;
 }
 
-static bool
-is_foreign_key(Oid table, const char *name)
+static RowLimit
+part_limit(const AlterTableCmd *part, Oid table)
 {
-	return (char) GetSysCacheOid1(CONSTROID, Anum_pg_constraint_contype,
-								  ObjectIdGetDatum(
-									  get_relation_constraint_oid(table, name, true))) ==
-		   CONSTRAINT_FOREIGN;
-}
-
-static bool
-part_validates_check(const AlterTableCmd *part, Oid table)
-{
+	const FormData_pg_constraint *named;
 	ListCell *cell;
 
-	if (part->subtype == AT_AddConstraint)
-		return is_validated_check(castNode(Constraint, part->def));
-	foreach(cell, part->subtype == AT_AddColumn ? castNode(ColumnDef, part->def)->constraints : NIL)
+	switch (rp_part_demand(part))
 	{
-		if (is_validated_check(lfirst(cell)))
-			return true;
+		case RP_DEMANDS_CONSTRAINT:
+			if (is_validated(castNode(Constraint, part->def), CONSTR_NOTNULL))
+				return LIMIT_BY_VALUE;
+			return is_validated(castNode(Constraint, part->def), CONSTR_CHECK) ? LIMIT_BY_CHECK
+																			   : LIMIT_NONE;
+		case RP_DEMANDS_COLUMN:
+			foreach(cell, castNode(ColumnDef, part->def)->constraints)
+			{
+				if (is_validated(lfirst(cell), CONSTR_CHECK))
+					return LIMIT_BY_CHECK;
+			}
+			break;
+		case RP_DEMANDS_VALID:
+		case RP_DEMANDS_ENFORCED:
+			named = rp_constraint_find(table, rp_part_constraint_name(part));
+			return named != NULL && named->contype == CONSTRAINT_FOREIGN ? LIMIT_NONE
+																		 : LIMIT_BY_CHECK;
+		case RP_DEMANDS_NOT_NULL:
+		case RP_DEMANDS_INHERITED:
+			return LIMIT_BY_VALUE;
+		case RP_DEMANDS_TYPE: /* rewrite.c */
+		case RP_DEMANDS_EXPRESSION:
+		case RP_DEMANDS_BOUND: /* the caller lists the narrowed partitions */
+		case RP_DEMANDS_LOCAL_ROWS:
+		case RP_DEMANDS_NOTHING:
+			break;
 	}
-	return part->subtype == AT_ValidateConstraint && !is_foreign_key(table, part->name);
-}
-
-static bool
-part_sets_not_null(const AlterTableCmd *part)
-{
-	return part->subtype == AT_SetNotNull ||
-		   (part->subtype == AT_AddConstraint &&
-			castNode(Constraint, part->def)->contype == CONSTR_NOTNULL);
+	return LIMIT_NONE;
 }
 
 /* Return the tables that have displaced rows. */
@@ -86,8 +101,6 @@ displaced_among(const List *tables)
 static List *
 tables_below(Oid table, bool with_children)
 {
-	if (!OidIsValid(table))
-		return NIL;
 	return with_children ? find_all_inheritors(table, NoLock, NULL) : list_make1_oid(table);
 }
 
@@ -104,12 +117,12 @@ rp_unseen_rows_find(const Node *statement, const List *narrowed)
 			rp_domain_tables(rp_domain_find(makeTypeNameFromNameList(domain->typeName)));
 	foreach(cell, IsA(statement, AlterTableStmt) ? alter->cmds : NIL)
 	{
-		const AlterTableCmd *part = lfirst(cell);
 		Oid table = RangeVarGetRelid(alter->relation, NoLock, true);
+		RowLimit limit = OidIsValid(table) ? part_limit(lfirst(cell), table) : LIMIT_NONE;
 
-		if (part_sets_not_null(part))
+		if (limit == LIMIT_BY_VALUE)
 			unseen.by_value = tables_below(table, alter->relation->inh);
-		else if (OidIsValid(table) && part_validates_check(part, table))
+		else if (limit == LIMIT_BY_CHECK)
 			unseen.by_check = tables_below(table, alter->relation->inh);
 	}
 	unseen.by_check = displaced_among(unseen.by_check);

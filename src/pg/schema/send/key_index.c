@@ -58,6 +58,7 @@
 #include "schema/run/run.h"
 #include "schema/send/clustered.h"
 #include "schema/send/key_index.h"
+#include "server/compat_values.h"
 #include "support/depend.h"
 #include "tables/excluded.h"
 #include "tables/replica_identity.h"
@@ -112,7 +113,7 @@ is_suitable(Relation rel, Relation index)
 	{
 		AttrNumber column = index->rd_index->indkey.values[i];
 
-		if (column <= 0 || !TupleDescAttr(RelationGetDescr(rel), column - 1)->attnotnull ||
+		if (column <= 0 || !rp_column_is_never_null(RelationGetDescr(rel), column - 1) ||
 			TupleDescAttr(RelationGetDescr(rel), column - 1)->attgenerated != '\0')
 			return false;
 	}

@@ -32,11 +32,13 @@
 #include "utils/lsyscache.h"
 
 #include "query/catalog.h"
+#include "query/constraint.h"
 #include "schema/closure/own_closure.h"
 #include "schema/closure/precaution.h"
 #include "schema/send/backfill.h"
 #include "schema/send/locked_tables.h"
 #include "schema/send/reached_tables.h"
+#include "server/compat_constraints.h"
 #include "tables/tables.h"
 
 static Oid locked_table(const Node *statement);
@@ -114,10 +116,33 @@ attached_table(const Node *statement)
 	return rp_table_is_replicated(table) && rp_table_has_rows(table) ? table : InvalidOid;
 }
 
+/* Return the tables that are referenced by the foreign keys that a command enforces. */
+static List *
+enforced_references(const Node *statement)
+{
+	const AlterTableStmt *alter = (const AlterTableStmt *) statement;
+	List *tables = NIL;
+	const ListCell *cell;
+
+	foreach(cell, IsA(alter, AlterTableStmt) ? alter->cmds : NIL)
+	{
+		Oid table = rp_part_demand(lfirst(cell)) == RP_DEMANDS_ENFORCED
+						? owned_table(alter->relation)
+						: InvalidOid;
+		const FormData_pg_constraint *key =
+			OidIsValid(table) ? rp_constraint_find(table, rp_part_constraint_name(lfirst(cell)))
+							  : NULL;
+
+		if (key != NULL && key->contype == CONSTRAINT_FOREIGN)
+			tables = lappend_oid(tables, key->confrelid);
+	}
+	return tables;
+}
+
 static List *
 referenced_tables(Node *statement)
 {
-	List *tables = NIL;
+	List *tables = enforced_references(statement);
 	const ListCell *cell;
 
 	foreach(cell, rp_command_constraints(statement))
