@@ -20,7 +20,8 @@
  *
  * The comparisons use the constraint's own operators, and the first query converts the values to
  * the argument types of these operators. With MATCH FULL, a key that is NULL in part violates the
- * constraint. The query finds such rows, too, as they equal no referenced row.
+ * constraint. The query finds such rows, too, as they equal no referenced row. The operator of
+ * a PERIOD finds the rows that overlap it, and together these must cover it.
  *
  * A partitioned table is read as a whole, once for the constraint on its root. A partition is read
  * alone if the caller names it. If a constraint is NOT VALID, the function also finds violations
@@ -53,6 +54,7 @@
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "rights/owner.h"
+#include "server/compat_constraints.h"
 #include "support/row_builder.h"
 #include "tables/tables.h"
 
@@ -70,7 +72,8 @@ typedef struct ForeignKey
 	Oid referenced;
 	Oid types[INDEX_MAX_KEYS]; /* in which the referencing values are compared */
 	bool match_full;
-	bool is_part; /* of the constraint of a partitioned table */
+	bool has_period; /* its last column is a range, which referenced rows must cover */
+	bool is_part;    /* of the constraint of a partitioned table */
 	bool is_violated;
 	int n;
 	AttrNumber columns[INDEX_MAX_KEYS];
@@ -222,6 +225,7 @@ foreign_key_read(HeapTuple tuple)
 	fk->relation = form->conrelid;
 	fk->referenced = form->confrelid;
 	fk->match_full = form->confmatchtype == FKCONSTR_MATCH_FULL;
+	fk->has_period = rp_constraint_has_period(form);
 	fk->is_part = OidIsValid(form->conparentid);
 	DeconstructFkConstraintRow(tuple, &fk->n, fk->columns, fk->referenced_columns, fk->equal, NULL,
 							   NULL, NULL, NULL);
@@ -454,6 +458,11 @@ orphans_query(const ForeignKey *fk)
 					 " WHERE NOT EXISTS (SELECT FROM %s p WHERE ",
 					 table_of(fk->referenced));
 	put_conditions(&sql, fk);
+	if (fk->has_period)
+		appendStringInfo(&sql,
+						 " HAVING ($%d)[g.i] OPERATOR(pg_catalog.<@) pg_catalog.range_agg(%s)",
+						 fk->n + 1,
+						 column_of("p", fk->referenced, fk->referenced_columns[fk->n - 1]));
 	appendStringInfoString(&sql, ") ORDER BY i");
 	return sql.data;
 }
