@@ -24,6 +24,7 @@
 
 #include "server/compat_executor.h"
 #include "server/compat_indexes.h"
+#include "server/compat_values.h"
 #include "server/copy_state.h"
 #include "tables/repack.h"
 #include "transfer/store_rows.h"
@@ -77,8 +78,7 @@ nulls_check(Relation rel, const TupleTableSlot *row)
 	{
 		Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), a);
 
-		if (row->tts_isnull[a] && att->attnotnull &&
-			(!att->attgenerated || att->attgenerated == ATTRIBUTE_GENERATED_STORED))
+		if (row->tts_isnull[a] && rp_column_is_never_null(RelationGetDescr(rel), a))
 			ereport(
 				ERROR, errcode(ERRCODE_NOT_NULL_VIOLATION),
 				errmsg(

@@ -35,6 +35,19 @@ static const char forced_sql[] =
 	" FROM replp2p._extension_members() JOIN pg_class c ON (c.tableoid, c.oid) = (classid, objid)"
 	" WHERE relforcerowsecurity";
 
+/*
+ * If the NOT NULL of a parent is not valid, pg_dump writes a valid one of a child as the child's
+ * own. It would then outlive that of the parent. No command changes this.
+ */
+static const char inherited_not_null_sql[] =
+	"SELECT format('UPDATE pg_catalog.pg_constraint SET conislocal = false"
+	" WHERE conrelid = pg_catalog.to_regclass(%L) AND conname = %L;', conrelid::regclass, conname)"
+	" FROM pg_constraint WHERE contype = 'n' AND convalidated AND NOT conislocal"
+	" AND conrelid IN (SELECT inhrelid FROM pg_inherits JOIN pg_constraint p ON p.conrelid = "
+	"inhparent"
+	"  JOIN pg_class c ON c.oid = inhrelid"
+	"  WHERE p.contype = 'n' AND NOT p.convalidated AND relpersistence <> 't')";
+
 /* Where a table is placed, and whether each node may write to it. */
 static const char labels_sql[] =
 	"SELECT format('SECURITY LABEL FOR %I ON TABLE %s IS %L;', provider, objid::regclass, label)"
@@ -68,9 +81,9 @@ statements(const char *query)
 char *
 rp_undumped_pre_data(void)
 {
-	return psprintf("%s%s%s%s%s%s", statements("SELECT * FROM replp2p._undumped_changes()"),
-					statements(identities_sql), statements(labels_sql),
-					statements(row_security_sql), statements(forced_sql),
+	return psprintf("%s%s%s%s%s%s%s", statements("SELECT * FROM replp2p._undumped_changes()"),
+					statements(inherited_not_null_sql), statements(identities_sql),
+					statements(labels_sql), statements(row_security_sql), statements(forced_sql),
 					rp_search_path_commands());
 }
 

@@ -136,7 +136,7 @@ columns_as_created(const CreateStmt *create)
 		{
 			if (lfirst_node(Constraint, constraint)->contype == CONSTR_GENERATED &&
 				RP_PARENT_GENERATES_TOO)
-				column->generated = ATTRIBUTE_GENERATED_STORED;
+				column->generated = rp_generated_kind(lfirst(constraint));
 		}
 		column->constraints = NIL;
 		columns = lappend(columns, column);

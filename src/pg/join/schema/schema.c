@@ -55,6 +55,7 @@
 #include "join/schema/acl.h"
 #include "join/schema/column_order.h"
 #include "join/schema/domains.h"
+#include "join/schema/not_null_names.h"
 #include "join/schema/operators.h"
 #include "join/schema/privileges.h"
 #include "join/schema/rights.h"
@@ -399,9 +400,9 @@ error_explain(ErrorData *error, const RpJoinStatement *statement)
 			"PostgreSQL, or change the object at the sponsor; then call replp2p.wait_for_ready().";
 }
 
-/* Execute the tree of a statement that adds a constraint without a check. */
+/* Execute a tree that differs from its text, such as that of a constraint without a check. */
 static void
-unchecked_run(const char *text, Node *tree)
+changed_run(const char *text, Node *tree)
 {
 	PlannedStmt *statement = makeNode(PlannedStmt);
 
@@ -467,6 +468,20 @@ index_make(const RpJoinStatement *statement)
 	AtEOXact_GUC(false, settings_level);
 }
 
+/* Execute any other statement. CREATE TABLE can need corrections. */
+static void
+other_run(const RpJoinStatement *statement, const RpJoinRows *orders)
+{
+	bool has_names = rp_join_not_null_name(statement->tree);
+
+	if (orders != NULL && rp_join_create_ordered(statement->text, statement->tree, orders))
+		return;
+	if (has_names)
+		changed_run(statement->text, statement->tree);
+	else
+		rp_sql_command_run(statement->text);
+}
+
 /* Execute a statement. An ERROR contains its text. */
 static void
 statement_run(const RpJoinStatement *statement, const RpJoinRows *orders)
@@ -481,14 +496,13 @@ statement_run(const RpJoinStatement *statement, const RpJoinRows *orders)
 			rp_join_grant_as((GrantStmt *) statement->tree,
 							 get_role_oid(statement->grantor, false));
 		else if (statement->unchecked != NULL)
-			unchecked_run(statement->text, statement->unchecked);
+			changed_run(statement->text, statement->unchecked);
 		else if (IsA(statement->tree, IndexStmt))
 			index_make(statement);
 		else if (statement_constraint(statement->tree) != NULL)
 			build_run(statement->text, ((AlterTableStmt *) statement->tree)->relation);
-		else if (orders == NULL ||
-				 !rp_join_create_ordered(statement->text, statement->tree, orders))
-			rp_sql_command_run(statement->text);
+		else
+			other_run(statement, orders);
 	}
 	PG_CATCH();
 	{
