@@ -77,6 +77,9 @@ typedef enum P2pSchemaState
 	P2P_SCHEMA_LISTED = 3 /* its schema has another digest; a list of its objects follows */
 } P2pSchemaState;
 
+/* A bit beside the major version in that answer: see P2P_PROTOCOL_CONSTRAINT_NAMES. */
+#define P2P_SCHEMA_HAS_NAMES 0x10000U
+
 /* What the answer to P2P_COMPARE_FETCH says about one requested key. ONLY APPEND. */
 typedef enum P2pFetched
 {

@@ -47,6 +47,8 @@
 #define P2P_PROTOCOL_PARTITION_RULES 3
 /* From this version on, the first ids of a sequence belong to its creator (p2p_sequence.c). */
 #define P2P_PROTOCOL_FIRST_IDS 3
+/* From this version on, a comparison of schemas has the names of all constraints. */
+#define P2P_PROTOCOL_CONSTRAINT_NAMES 3
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

@@ -72,7 +72,8 @@ sub objects { return $g->sql($_[0], q{SELECT string_agg(DISTINCT key ->> 'object
 
 is($g->sql('c', 'SELECT (v).own, (v).added FROM holder'), 'own|added', 'a join keeps the order of inherited columns');
 $g->sql('a', 'DELETE FROM grown');
-ok($g->eventually($_, q{SELECT attnotnull FROM pg_attribute WHERE attrelid = 'grown'::regclass AND attname = 'later'}),
+ok($g->eventually($_, q{SELECT attnotnull FROM pg_attribute WHERE attrelid = 'grown'::regclass AND attname = 'later'
+	AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND NOT convalidated)}),
 	"$_ restores a constraint that was relaxed during the join") foreach $g->names;
 is($g->sql('c', 'SELECT DISTINCT relation, key FROM replp2p.verify()'), '', 'a node that has joined has the same schema');
 
@@ -107,7 +108,7 @@ my @changes = (
 	[ q{ALTER TYPE mood RENAME VALUE 'good' TO 'x'; ALTER TYPE mood RENAME VALUE 'bad' TO 'good'; ALTER TYPE mood RENAME VALUE 'x' TO 'bad'}
 		  => 'type public.mood' ],
 	[ 'ALTER TYPE pair ALTER ATTRIBUTE y TYPE bigint' => 'composite type column public.pair.y' ],
-	[ 'ALTER DOMAIN small SET NOT NULL' => 'type public.small' ],
+	[ 'ALTER DOMAIN small SET NOT NULL' => 'type public.small', Replp2p->major < 17 ? () : 'domain constraint small_not_null on public.small' ],
 	[ 'ALTER SEQUENCE t_id_seq CACHE 5' => 'sequence public.t_id_seq' ],
 	[ 'ALTER SEQUENCE free OWNED BY t.n' => 'sequence public.free' ],
 	[ q{COMMENT ON STATISTICS st IS 'here'} => 'statistics object public.st' ],
@@ -121,7 +122,7 @@ ok($g->eventually($_, q{SELECT count(*) > 0 FROM replp2p.health() WHERE check_na
 	"health() on $_ names it without a call of verify()") foreach $g->names;
 
 $g->ddl_alone('b', $_->[0]) foreach @changes[ 1 .. $#changes ];
-is(objects('c'), join(', ', sort map { $_->[1] } @changes), 'each kind of difference is found');
+is(objects('c'), join(', ', sort map { @$_[ 1 .. $#$_ ] } @changes), 'each kind of difference is found');
 
 foreach my $name ('a', 'c')
 {

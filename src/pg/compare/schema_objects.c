@@ -20,6 +20,7 @@
 #include "link/session.h"
 #include "node/progress/progress.h"
 #include "node/progress/released.h"
+#include "node/status/protocol.h"
 #include "query/catalog.h"
 #include "schema/facts/catalog_row.h"
 #include "server/compat_version.h"
@@ -59,7 +60,7 @@ rp_serve_schema(RpNode *node, const P2pCompare *compare, StringInfo reply)
 		state = schema->digest == p2p_get_u64(&seed) ? P2P_SCHEMA_EQUAL : P2P_SCHEMA_LISTED;
 	rp_answer_put_vector(&answer, &schema->vector);
 	rp_answer_put(&answer, &state, sizeof(state));
-	rp_answer_put_u32(&answer, schema->major);
+	rp_answer_put_u32(&answer, schema->major | (schema->has_names ? P2P_SCHEMA_HAS_NAMES : 0));
 	foreach(cell, state == P2P_SCHEMA_LISTED ? schema->objects : NIL)
 	{
 		const RpSchemaObject *object = lfirst(cell);
@@ -118,12 +119,14 @@ schema_try(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 static bool
 schema_read(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 {
+	bool has_names = rp_protocol_group(node) >= P2P_PROTOCOL_CONSTRAINT_NAMES;
 	List *left_out;
 	ListCell *cell;
 
 	if (!state_read(&left_out))
 		return false;
-	*schema = (RpSchemaObjects) {.objects = rp_objects_hashed(left_out, answer),
+	*schema = (RpSchemaObjects) {.objects = rp_objects_hashed(left_out, has_names, answer),
+								 .has_names = has_names,
 								 .major = RP_MAJOR_OF(RP_SERVER_VERSION)};
 	foreach(cell, schema->objects)
 	{

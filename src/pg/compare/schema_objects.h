@@ -21,6 +21,7 @@ typedef struct RpSchemaObjects
 	List *objects;    /* RpSchemaObject, sorted by name */
 	uint64 digest;    /* hash of all objects */
 	uint32 major;     /* major version of PostgreSQL on the node */
+	bool has_names;   /* see P2P_PROTOCOL_CONSTRAINT_NAMES */
 	P2pVector vector; /* covers all transactions that were applied when the objects were read */
 } RpSchemaObjects;
 

@@ -77,6 +77,12 @@ rp_schema_compare(RpSchemaComparison *comparison, const RpIdentity *me, RpOther 
 		if (comparison->there.major == 0)
 			return verdict;
 	}
+	/* one of the two nodes has yet to learn that all members are updated */
+	if (here->has_names != comparison->there.has_names)
+	{
+		comparison->there.major = 0;
+		return RP_SCHEMA_UNDECIDED;
+	}
 	found = differences_find(here, &comparison->there);
 	if (found != NIL && !rp_vector_covers(comparison->node, applied, &comparison->there.vector))
 		return RP_SCHEMA_UNDECIDED;
@@ -154,7 +160,8 @@ member_ask(RpSchemaComparison *comparison, const RpIdentity *me, RpOther *other)
 		other->call.error = pstrdup("It has sent an invalid answer.");
 		return RP_SCHEMA_NO_ANSWER;
 	}
-	comparison->there.major = state == P2P_SCHEMA_LISTED ? major : 0;
+	comparison->there.major = state == P2P_SCHEMA_LISTED ? major & ~P2P_SCHEMA_HAS_NAMES : 0;
+	comparison->there.has_names = (major & P2P_SCHEMA_HAS_NAMES) != 0;
 	return state == P2P_SCHEMA_EQUAL ? RP_SCHEMA_EQUAL : RP_SCHEMA_UNDECIDED;
 }
 

@@ -52,6 +52,7 @@
 #include "schema/facts/catalog_row.h"
 #include "schema/facts/expression_text.h"
 #include "schema/facts/objects.h"
+#include "server/compat_constraints.h"
 #include "server/compat_values.h"
 #include "support/hash_table.h"
 #include "support/pinned_settings.h"
@@ -171,6 +172,7 @@ typedef struct Reading
 	List *listed;         /* RpSchemaObject */
 	List *left_out;       /* OIDs of tables */
 	List *unbuilt;        /* OIDs of indexes that count although they are not valid yet */
+	bool with_names;      /* see rp_objects_hashed() */
 	Snapshot snapshot;    /* NULL: read the present catalogs, and keep only hashes */
 	RpCopyAnswer *answer; /* for keepalives to the requesting member, or NULL */
 } Reading;
@@ -190,9 +192,12 @@ static void owning_column_add(Reading *reading, Object *sequence);
 static int object_compare(const ListCell *a, const ListCell *b);
 
 List *
-rp_objects_hashed(List *left_out, RpCopyAnswer *answer)
+rp_objects_hashed(List *left_out, bool with_names, RpCopyAnswer *answer)
 {
-	Reading reading = {.memory = CurrentMemoryContext, .left_out = left_out, .answer = answer};
+	Reading reading = {.memory = CurrentMemoryContext,
+					   .left_out = left_out,
+					   .with_names = with_names,
+					   .answer = answer};
 
 	return objects_read(&reading);
 }
@@ -363,6 +368,9 @@ source_read(Reading *reading, const Source *source)
 					  rp_catalog_facts(reader, id == AttributeRelationId ? column_own(row) : row,
 									   address.objectId, object->relation));
 			order_add(reading, id, row, object);
+			if (id == ConstraintRelationId && reading->with_names)
+				object->listed->portable =
+					((Form_pg_constraint) GETSTRUCT(row))->contype != CONSTRAINT_NOTNULL;
 			if (id == SequenceRelationId)
 				owning_column_add(reading, object);
 		}
@@ -436,7 +444,10 @@ row_counts(const Reading *reading, Relation catalog, HeapTuple row)
 				return !OidIsValid(constraint->conparentid);
 			if (constraint->contype == CONSTRAINT_CHECK)
 				return constraint->conislocal;
-			return constraint->contype != 'n'; /* the column says NOT NULL, too */
+			/* Not every server has such rows, and the column says NOT NULL, too. */
+			if (constraint->contype == CONSTRAINT_NOTNULL)
+				return reading->with_names && constraint->coninhcount == 0;
+			return true;
 		/* pglogical adds internal triggers to the tables that it publishes */
 		case TriggerRelationId:
 			return !((Form_pg_trigger) GETSTRUCT(row))->tgisinternal;

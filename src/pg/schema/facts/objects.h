@@ -30,8 +30,10 @@ typedef struct RpSchemaObject
 /*
  * Return the present objects with their hashes, sorted by name. left_out has OIDs of tables. This
  * sends keepalives on `answer`, unless that is NULL. A concurrent DROP can cause an ERROR.
+ *
+ * with_names: NOT NULL constraints are objects, too, and all other constraints are portable.
  */
-List *rp_objects_hashed(List *left_out, RpCopyAnswer *answer);
+List *rp_objects_hashed(List *left_out, bool with_names, RpCopyAnswer *answer);
 /*
  * Return the objects that the active snapshot shows, with their facts instead. The first object
  * has an empty name, and its facts are the names of this server's catalog columns.
