@@ -3,8 +3,8 @@
  *	  Creates and migrates the tables that have the state of feeds (state.c).
  *
  * These tables are replicated and dumped like those of users, so ALTER EXTENSION cannot change
- *them. A list of steps builds them, and each step is a schema change of the whole group. A step has
- *run if its column exists. So tables of any release, also from a dump, show what they lack.
+ * them. A list of steps builds them, and each step is a schema change of the whole group. A step
+ * has run if its column exists. So tables of any release, also from a dump, show what they lack.
  *
  * Each function that defines a feed runs the missing steps, since it has the turn anyway. Until
  * then, existing feeds must work without the columns of later steps. A feature that needs such a
