@@ -36,10 +36,12 @@
 #include "optimizer/planner.h"
 #include "storage/ipc.h"
 
+#include "feeds/definitions.h"
 #include "feeds/guard.h"
 #include "guard/delay.h"
 #include "guard/keyless.h"
 #include "guard/large_objects.h"
+#include "guard/login.h"
 #include "guard/repack.h"
 #include "guard/row_hook.h"
 #include "guard/row_loads.h"
@@ -162,6 +164,9 @@ utility_is_neutral(const Node *statement)
 /* All steps of such a statement on the fast path. */
 static const RpUtilityStep neutral_steps[] = {rp_leader_utility, utility_execute};
 
+/* All steps of a command that a login trigger runs, and that will be rolled back. */
+static const RpUtilityStep discarded_steps[] = {utility_execute};
+
 /* A command for temporary relations is running, and has started no other command or function. */
 static bool creates_only_temporary = false;
 
@@ -224,6 +229,8 @@ process_utility(PlannedStmt *planned, const char *query, bool read_only_tree,
 		call.remaining = transaction_steps;
 	else if (temporary_confine(&call))
 		call.remaining = temporary_steps;
+	else if (rp_login_discards(planned->utilityStmt))
+		call.remaining = discarded_steps;
 	else
 		rp_steps_list(planned->utilityStmt, utility_execute, steps);
 	rp_utility_continue(&call);
@@ -487,7 +494,7 @@ needs_fmgr(Oid function)
 	return (previous.needs_fmgr != NULL && previous.needs_fmgr(function)) ||
 		   rp_join_conditions_need_hook(function) || rp_function_needs_hook(function) ||
 		   rp_calls_forbid_inlining(function) || rp_publish_forbids_inlining(function) ||
-		   rp_undeclared_needs_hook(function);
+		   rp_undeclared_needs_hook(function) || rp_login_needs_hook(function);
 }
 
 static void
@@ -498,6 +505,7 @@ fmgr_event(FmgrHookEventType event, FmgrInfo *function, Datum *arg)
 	rp_join_conditions_event(event, function);
 	rp_function_event(event, function);
 	rp_undeclared_event(event, function);
+	rp_login_event(event, function);
 }
 
 /*
@@ -609,6 +617,12 @@ client_authenticated(Port *port, int status)
 	rp_read_only_report_begin();
 }
 
+static bool
+is_role_of_partner(Oid role)
+{
+	return rp_partner_of_role(role) != NULL;
+}
+
 static void
 emit_log(ErrorData *error)
 {
@@ -661,4 +675,5 @@ rp_hooks_install(void)
 	RegisterXactCallback(xact_event, NULL);
 	RegisterSubXactCallback(subxact_event, NULL);
 	rp_sent_row_check = rp_stored_row_check;
+	rp_is_role_of_partner = is_role_of_partner;
 }

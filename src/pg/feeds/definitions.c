@@ -17,6 +17,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "commands/seclabel.h"
 #include "common/hashfn.h"
@@ -33,6 +34,7 @@
 #include "query/pinned_name.h"
 #include "schema/send/publish.h"
 #include "server/callbacks.h"
+#include "server/compat_rights.h"
 #include "tables/feed_label.h"
 #include "tables/placement_label.h"
 
@@ -244,6 +246,26 @@ rp_feed_definitions(void)
 	cached = definitions_read();
 	MemoryContextSetParent(MemoryContextSwitchTo(old), TopMemoryContext);
 	return cached;
+}
+
+/* add_partner() has granted the schema, so that a later role of the same name is no partner. */
+const RpPartner *
+rp_partner_of_role(Oid role)
+{
+	const char *name = GetUserNameFromId(role, false);
+	Oid schema = get_namespace_oid(RP_FEEDS_SCHEMA, true);
+	const ListCell *cell;
+
+	if (!OidIsValid(schema) || !rp_schema_is_usable(schema, role))
+		return NULL;
+	foreach(cell, rp_feed_definitions()->partners)
+	{
+		const RpPartner *partner = lfirst(cell);
+
+		if (partner->role != NULL && strcmp(partner->role, name) == 0)
+			return partner;
+	}
+	return NULL;
 }
 
 RpPartner *

@@ -58,6 +58,8 @@ typedef struct RpFeedDefinitions
  * been dropped.
  */
 const RpFeedDefinitions *rp_feed_definitions(void);
+/* Return the partner that connects as this role, or NULL. */
+const RpPartner *rp_partner_of_role(Oid role);
 /* Return a partner by its name, or NULL. */
 RpPartner *rp_partner_find(const RpFeedDefinitions *definitions, const char *name);
 /* The same, but ERROR if there is none. */

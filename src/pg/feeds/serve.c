@@ -11,7 +11,6 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
-#include "catalog/namespace.h"
 #include "funcapi.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
@@ -22,7 +21,6 @@
 #include "feeds/inbox.h"
 #include "feeds/wire.h"
 #include "query/catalog.h"
-#include "server/compat_rights.h"
 #include "server/compat_values.h"
 #include "support/attempt.h"
 #include "support/pinned_settings.h"
@@ -45,24 +43,15 @@ static RpTicket ticket;       /* of the last request that this session has made 
 
 PG_FUNCTION_INFO_V1(rp_feed);
 
-/* add_partner() has granted the schema, so that a later role of the same name is no partner. */
 static const RpPartner *
 partner_of_session(void)
 {
-	const char *role = GetUserNameFromId(GetUserId(), false);
-	Oid schema = get_namespace_oid(RP_FEEDS_SCHEMA, true);
-	const ListCell *cell;
+	const RpPartner *partner = rp_partner_of_role(GetUserId());
 
-	foreach(cell, rp_feed_definitions()->partners)
-	{
-		const RpPartner *partner = lfirst(cell);
-
-		if (partner->role != NULL && strcmp(partner->role, role) == 0 &&
-			rp_schema_is_usable(schema, GetUserId()))
-			return partner;
-	}
+	if (partner != NULL)
+		return partner;
 	ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-			errmsg("role \"%s\" is not that of a partner", role),
+			errmsg("role \"%s\" is not that of a partner", GetUserNameFromId(GetUserId(), false)),
 			errhint("Call replp2p.add_partner() with this role in the group that it connects to."));
 }
 

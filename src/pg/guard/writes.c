@@ -44,6 +44,7 @@
 #include "guard/writes.h"
 #include "join/schema/guard.h"
 #include "leader/statement.h"
+#include "membership/discard.h"
 #include "membership/write_refusal.h"
 #include "node/local_node.h"
 #include "node/workers/worker.h"
@@ -168,7 +169,7 @@ client_table_check(Oid relid)
 {
 	const RpWriteRefusal *refusal;
 
-	if (!is_checked(relid) || !is_replicated(relid))
+	if (!is_checked(relid) || !is_replicated(relid) || rp_is_discarding())
 		return;
 	/* this waits for a node that is just starting, so the reason may be gone afterwards */
 	refusal = rp_write_refusal();
@@ -178,7 +179,8 @@ client_table_check(Oid relid)
 	 * Our own replicated tables, such as replp2p.membership, stay writable as long as their rows
 	 * reach the group. So the functions that change the group still work.
 	 */
-	if (refusal->is_cut_off || rp_table_refusal(relid, rp_system_relation_reason) == NULL)
+	if ((refusal->is_cut_off || rp_table_refusal(relid, rp_system_relation_reason) == NULL) &&
+		!rp_discard_instead())
 		rp_write_refuse(refusal);
 }
 

@@ -32,6 +32,7 @@
 #include "leader/ids.h"
 #include "leader/sessions.h"
 #include "leader/statement.h"
+#include "membership/discard.h"
 #include "membership/write_refusal.h"
 #include "node/lifecycle/launcher.h"
 #include "node/progress/sync_state.h"
@@ -153,7 +154,8 @@ commit_begin(bool prepares)
 	/* it drops its temporary objects, and no signal would end its wait */
 	if (proc_exit_inprogress && rp_sync_is_wanted())
 		synchronous_commit = Min(synchronous_commit, SYNCHRONOUS_COMMIT_LOCAL_FLUSH);
-	if (!prepares && !rp_in_worker && rp_sync_is_wanted() && rp_xact_is_catalog_upkeep())
+	if (rp_xact_has_discarded_all() ||
+		(!prepares && !rp_in_worker && rp_sync_is_wanted() && rp_xact_is_catalog_upkeep()))
 	{
 		rp_commit_level_set("local");
 		return;
@@ -210,6 +212,7 @@ commit_end(void)
 	rp_leader_xact_forget();
 	rp_catalog_upkeep_forget();
 	rp_ids_forget();
+	rp_discard_forget();
 	rp_demand_end();
 	if (node == NULL)
 		return;

@@ -23,6 +23,7 @@
 
 #include "leader/ids.h"
 #include "leader/statement.h"
+#include "membership/discard.h"
 #include "membership/write_refusal.h"
 #include "node/workers/worker.h"
 #include "query/catalog.h"
@@ -140,12 +141,14 @@ draws_check(void)
 	ListCell *cell;
 	RpLed led;
 
-	if (node == NULL || !rp_led_exist() || xact_leads(node))
+	/* the lock of a discarded draw stays until the commit */
+	if (node == NULL || !rp_led_exist() || xact_leads(node) || rp_xact_has_discarded())
 		return;
 	scratch = rp_scratch_begin();
 	foreach(cell, rp_sequences_used())
 	{
-		if (rp_led_read(lfirst_oid(cell), &led) && !is_allowed(node, &led))
+		if (rp_led_read(lfirst_oid(cell), &led) && !is_allowed(node, &led) &&
+			(rp_write_refusal_now() == NULL || !rp_discard_instead()))
 			sequence_refuse(led.relation);
 	}
 	rp_scratch_end(scratch);

@@ -33,6 +33,7 @@
 #include "leader/catalog_upkeep.h"
 #include "leader/sessions.h"
 #include "leader/statement.h"
+#include "membership/discard.h"
 #include "node/progress/status_wait.h"
 #include "node/subjects/anchors.h"
 #include "node/subjects/fast_path.h"
@@ -279,7 +280,7 @@ reads_guard(const List *range_table, bool reads_any)
 
 	if (likely(!is_hidden && is_known) || !(reads_any || has_users_table(range_table)))
 		return;
-	if (is_hidden || may_have_void_rows() || snapshot_has_void_rows())
+	if ((is_hidden || may_have_void_rows() || snapshot_has_void_rows()) && !rp_discard_instead())
 		hidden_refuse();
 }
 
