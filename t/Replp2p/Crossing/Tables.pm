@@ -3,6 +3,7 @@ package Replp2p::Crossing::Tables;
 use strict;
 use warnings;
 use List::Util qw(any pairkeys);
+use Replp2p;
 
 # Each feature adds to a plain table. In SQL, {t} is the table, {i} the number of a row, and {w} its writer: 0 for
 # the rows that exist before, 1 or 2. {u} is a number that is unique for one writer, but not for two.
@@ -15,6 +16,7 @@ use List::Util qw(any pairkeys);
 #   each          commands for each table that stores its rows: {leaf}
 #   on_node       like each, but not on the plain server
 #   rule          like on_node, for a conflict handler or a merge
+#   since         the first version of PostgreSQL that has it
 #   refuses       the features beside which replp2p refuses this one
 my @FEATURES = (
 	range => { levels => ['range'] },
@@ -31,6 +33,11 @@ my @FEATURES = (
 	expression_index => { sql => 'CREATE INDEX ON {t} (public.loud(v))' },
 	exclusion => { columns => [ [ 'span', 'int4range', 'int4range({u}, {u} + 1)' ] ],
 		each => 'ALTER TABLE {leaf} ADD EXCLUDE USING gist (span WITH &&)' },
+	temporal => { since => 18, columns => [ [ 'room', 'int4range', q{'[1,2)'::int4range} ], [ 'during', 'int4range', 'int4range({u}, {u} + 1)' ] ],
+		each => 'ALTER TABLE {leaf} ADD UNIQUE (room, during WITHOUT OVERLAPS)' },
+	not_valid => { since => 18, sql => 'ALTER TABLE {t} ADD CONSTRAINT required NOT NULL v NOT VALID' },
+	not_enforced => { since => 18, sql => 'ALTER TABLE {t} ADD CHECK (w < 0) NOT ENFORCED' },
+	virtual => { since => 18, columns => [ [ 'vg', 'text NOT NULL GENERATED ALWAYS AS (n::text || v) VIRTUAL' ] ] },
 	foreign_key => {},    # another table references it, and follows its updates and deletes
 	generated => { columns => [ [ 'g', 'text GENERATED ALWAYS AS (n::text || v) STORED' ] ] },
 	dropped => { columns => [ [ 'gone', 'int' ], [ 'kept', 'int', '{i}' ] ], sql => 'ALTER TABLE {t} DROP gone' },
@@ -52,7 +59,7 @@ my @FEATURES = (
 			AS 'SELECT coalesce($1, $2)';
 		SELECT replp2p.set_conflict_handler('{leaf}', 'custom', '{leaf}_older({leaf}, {leaf}, replp2p.conflict)')} },
 	placed => { on_node => q{SELECT replp2p.set_placement('{leaf}', nodes => '{a,b}')},
-		refuses => [qw(no_key unique exclusion foreign_key counter vector_clock by_column custom)] },
+		refuses => [qw(no_key unique exclusion temporal foreign_key counter vector_clock by_column custom)] },
 );
 my %FEATURES = @FEATURES;
 
@@ -85,7 +92,8 @@ my @BY = qw(p q);
 sub all
 {
 	my ($class) = @_;
-	my @names = pairkeys @FEATURES;
+	my $major = Replp2p->major;
+	my @names = grep { ($FEATURES{$_}{since} // 0) <= $major } pairkeys @FEATURES;
 
 	return map {
 		my $first = $_;
@@ -116,7 +124,7 @@ sub new
 sub name { return $_[0]{name} }
 sub label { return join '+', @{ $_[0]{features} } }
 sub is_partitioned { return scalar @{ $_[0]{levels} } }
-sub has_second_key { return $_[0]->has(qw(unique exclusion)) || $_[0]->has('no_key') && $_[0]->has('foreign_key') }
+sub has_second_key { return $_[0]->has(qw(unique exclusion temporal)) || $_[0]->has('no_key') && $_[0]->has('foreign_key') }
 sub has_rule { return scalar $_[0]->_all('rule') }
 
 # Return the table that gets inserts. Updates and deletes name the table itself.

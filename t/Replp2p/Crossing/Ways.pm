@@ -109,7 +109,7 @@ sub parallel_detour
 	my ($table, $change) = @_;
 
 	return 'serial apply for a TRUNCATE' if $change eq 'truncate';
-	return 'serial apply for a replica trigger or an exclusion constraint' if $table->has(qw(trigger exclusion));
+	return 'serial apply for a replica trigger or an exclusion constraint' if $table->has(qw(trigger exclusion temporal));
 	return 'serial apply for updates and deletes without a key' if needs_old_rows($table, $change);
 	return 'serial apply for a change of the key' if $change eq 'update_key';
 	return;
