@@ -51,6 +51,19 @@ cases([qw(a b)],
 		$g->same('requests');
 	},
 
+	'A database is sent as its name' => sub {
+		my ($g) = @_;
+
+		plan skip_all => 'regdatabase came with PostgreSQL 19' if Replp2p->major < 19;
+		$g->sql('a', 'CREATE DATABASE other OID 90001');
+		$g->sql('b', 'CREATE DATABASE other OID 90002');
+		$g->ddl(q{CREATE TABLE t (one regdatabase PRIMARY KEY, list regdatabase[]); INSERT INTO t VALUES ('other', '{other}')});
+		is($g->sql('b', 'TABLE t'), 'other|{other}', 'although its OID differs');
+		is($g->sql('a', q{SELECT count(*) FROM replp2p.verify('t')}), 0, 'verify() compares the names');
+		$g->ddl('DROP TABLE t');
+		$g->sql_all('DROP DATABASE other');
+	},
+
 	# Ordinary SQL can leave such values.
 	'Other nodes store values that their domain would refuse as input' => sub {
 		my ($g) = @_;

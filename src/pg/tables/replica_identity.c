@@ -19,6 +19,7 @@
 
 #include "access/htup_details.h"
 #include "access/transam.h"
+#include "catalog/pg_cast.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_index.h"
 #include "catalog/pg_type.h"
@@ -84,6 +85,25 @@ rp_relation_key(Relation relation)
 	return key;
 }
 
+/* Return whether a type is an alias of oid, as regclass is. The server takes an oid for it as it
+ * is. */
+static bool
+is_oid_alias(Oid type)
+{
+	HeapTuple tuple =
+		SearchSysCache2(CASTSOURCETARGET, ObjectIdGetDatum(OIDOID), ObjectIdGetDatum(type));
+	const FormData_pg_cast *cast;
+	bool is_alias;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	cast = (const FormData_pg_cast *) GETSTRUCT(tuple);
+	is_alias = cast->oid < FirstNormalObjectId && cast->castmethod == COERCION_METHOD_BINARY &&
+			   cast->castcontext == COERCION_CODE_IMPLICIT;
+	ReleaseSysCache(tuple);
+	return is_alias;
+}
+
 /* Return whether the binary form of a type means the same on every server. */
 bool
 rp_type_is_portable(Oid type)
@@ -99,17 +119,6 @@ rp_type_is_portable(Oid type)
 	switch (type)
 	{
 		case OIDOID:
-		case REGPROCOID:
-		case REGPROCEDUREOID:
-		case REGOPEROID:
-		case REGOPERATOROID:
-		case REGCLASSOID:
-		case REGTYPEOID:
-		case REGROLEOID:
-		case REGNAMESPACEOID:
-		case REGCONFIGOID:
-		case REGDICTIONARYOID:
-		case REGCOLLATIONOID:
 		case OIDVECTOROID:
 		case XIDOID:
 		case CIDOID:
@@ -130,7 +139,8 @@ rp_type_is_portable(Oid type)
 		elog(ERROR, "cache lookup failed for type %u", type);
 	portable = ((Form_pg_type) GETSTRUCT(tuple))->typtype == TYPTYPE_BASE &&
 			   OidIsValid(((Form_pg_type) GETSTRUCT(tuple))->typsend) &&
-			   OidIsValid(((Form_pg_type) GETSTRUCT(tuple))->typreceive);
+			   OidIsValid(((Form_pg_type) GETSTRUCT(tuple))->typreceive) &&
+			   (((Form_pg_type) GETSTRUCT(tuple))->typlen != sizeof(Oid) || !is_oid_alias(type));
 	ReleaseSysCache(tuple);
 	return portable;
 }
