@@ -48,6 +48,14 @@ $g->sql('a', 'SELECT replp2p.create_invite()');
 ok(stops('c') && $g->node('c')->log_text =~ /cannot write to the tables of replp2p/, 'no subscription writes to our tables');
 $g->sql('c', 'DROP SUBSCRIPTION s');
 $g->sql('a', 'DROP PUBLICATION everything');
+SKIP:
+{
+	skip 'FOR ALL TABLES EXCEPT came with PostgreSQL 19', 1 if Replp2p->major < 19;
+	my ($convert) = attempt('c', 'CREATE PUBLICATION most FOR ALL TABLES EXCEPT (TABLE own)') =~ /^(BEGIN;.*COMMIT;)/ms;
+
+	is($g->sql('c', "$convert SELECT tablename FROM pg_publication_tables WHERE pubname = 'most'; DROP PUBLICATION most"), 'audit',
+		'the commands of the hint publish no table that was excepted');
+}
 like(attempt('c', sprintf("BEGIN; CREATE PUBLICATION q FOR ALL TABLES; SELECT replp2p.create_group('c', '%s')", $g->dsn_of('c'))),
 	qr/ERROR.*stops their subscribers/, 'create_group() refuses such a publication');
 my $group = $g->sql('a', 'SELECT group_id FROM replp2p.local_node');
@@ -66,6 +74,35 @@ ok(stops('b') && $g->node('b')->log_text =~ /could not ask the publisher/, 'it c
 $g->sql('c', 'ALTER ROLE reader LOGIN');
 $g->sql('b', 'ALTER SUBSCRIPTION inward ENABLE');
 ok($g->eventually('a', 'SELECT count(*) = 4 FROM audit'), 'and gets that transaction later');
+
+SKIP:
+{
+	skip 'CREATE SUBSCRIPTION ... SERVER came with PostgreSQL 19', 7 if Replp2p->major < 19;
+	my $create = 'CREATE SUBSCRIPTION s SERVER %s PUBLICATION p WITH (copy_data = off, disable_on_error)';
+
+	$g->ddl(join '', 'CREATE EXTENSION postgres_fdw;', map {
+		"CREATE SERVER $_ FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '@{[ $g->node($_)->port ]}', dbname 'postgres');
+		CREATE USER MAPPING FOR postgres SERVER $_ OPTIONS (user 'reader');"
+	} qw(a c));
+	like(attempt('b', sprintf($create, 'a')), $refused, 'a subscription cannot name a member as a foreign server');
+	$g->sql('b', 'DROP SUBSCRIPTION IF EXISTS s');
+	$g->sql('a', sprintf($create, 'c'));
+	is_found('a', qr/"s" gets tables that node "b" gets/, 'health() follows a foreign server');
+	like(attempt('a', 'ALTER SUBSCRIPTION s SERVER a'), $refused, 'a subscription cannot change to such a server');
+	$g->sql('a', 'ALTER SUBSCRIPTION s SERVER c; ALTER SUBSCRIPTION s DISABLE');
+	$g->ddl('DROP USER MAPPING FOR postgres SERVER c');
+	is_found('a', qr/^$/, 'a missing user mapping does not break health()');
+	unlike(attempt('a', 'ALTER SUBSCRIPTION s SET (slot_name = NONE); DROP SUBSCRIPTION s'), qr/ERROR/, 'or other commands');
+	$g->sql('c', q{SELECT pg_drop_replication_slot('s')}) if $g->eventually('c', q{SELECT NOT active FROM pg_replication_slots WHERE slot_name = 's'});
+
+	$g->sql('a', 'ALTER PUBLICATION grows DROP TABLE audit');
+	$g->sql('b', 'CREATE SUBSCRIPTION s SERVER a PUBLICATION grows WITH (copy_data = off, disable_on_error)');
+	$g->sql('a', 'ALTER PUBLICATION grows ADD TABLE audit');
+	$g->sql('b', 'ALTER SUBSCRIPTION s REFRESH PUBLICATION');
+	ok($g->eventually('b', q{SELECT NOT subenabled FROM pg_subscription WHERE subname = 's'}), 'its worker stops before it copies a replicated table');
+	is(rows(), 'a c d e', 'and has stored no row');
+	$g->sql('b', 'DROP SUBSCRIPTION s');
+}
 
 $g->sql('a', subscription('second', 'c'));
 is_found('a', qr/"second" gets tables that node "b" gets/, 'health() names a second subscription to the same table');

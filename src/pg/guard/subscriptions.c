@@ -32,7 +32,9 @@
 #include "node/shmem.h"
 #include "node/workers/worker.h"
 #include "query/catalog.h"
+#include "query/subscriptions.h"
 #include "server/compat_origins.h"
+#include "server/compat_subscriptions.h"
 #include "support/settings.h"
 #include "tables/subscribed.h"
 #include "tables/tables.h"
@@ -208,7 +210,18 @@ connects(const CreateSubscriptionStmt *create)
 		if (strcmp(lfirst_node(DefElem, cell)->defname, "connect") == 0)
 			return defGetBoolean(lfirst(cell));
 	}
-	return create->conninfo != NULL;
+	return true;
+}
+
+/* Return the conninfo that query/subscriptions.h will have for a new subscription. */
+static const char *
+conninfo_of(const CreateSubscriptionStmt *create)
+{
+	const char *server = rp_subscription_server(create);
+
+	if (server == NULL)
+		return create->conninfo;
+	return psprintf(RP_SERVER_OF_OWNER("%u"), get_foreign_server_oid(server, false), GetUserId());
 }
 
 /*
@@ -223,7 +236,7 @@ rp_subscription_create_utility(RpUtilityCall *call)
 
 	if (superuser() && rp_catalog_has_row("local_node") && connects(create))
 	{
-		RpPublisher *publisher = rp_publisher_make(create->conninfo, rp_connect_timeout_s);
+		RpPublisher *publisher = rp_publisher_make(conninfo_of(create), rp_connect_timeout_s);
 		const ListCell *cell;
 
 		foreach(cell, rp_publisher_is_member(publisher) ? create->publication : NIL)
@@ -244,7 +257,7 @@ rp_subscription_alter_utility(RpUtilityCall *call)
 
 	rp_utility_continue(call);
 	if ((alter->kind == ALTER_SUBSCRIPTION_ENABLED ||
-		 alter->kind == ALTER_SUBSCRIPTION_CONNECTION) &&
+		 alter->kind == ALTER_SUBSCRIPTION_CONNECTION || rp_subscription_changes_server(alter)) &&
 		rp_catalog_has_row("local_node"))
 		rp_subscriptions_check(alter->subname);
 }

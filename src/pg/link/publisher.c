@@ -15,6 +15,9 @@
 #include "link/connect.h"
 #include "link/dsn.h"
 #include "link/publisher.h"
+#include "query/subscriptions.h"
+#include "server/compat_subscriptions.h"
+#include "support/attempt.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -83,10 +86,39 @@ value_fetch(RpPublisher *publisher, const char *sql)
 	return value;
 }
 
+typedef struct ServerLookup
+{
+	Oid server;
+	Oid owner;
+	const char *conninfo;
+} ServerLookup;
+
+static void
+server_look_up(void *arg)
+{
+	ServerLookup *lookup = arg;
+
+	lookup->conninfo = rp_foreign_server_conninfo(lookup->server, lookup->owner);
+}
+
+/* Return the connection string, or store why there is none: a user mapping may be missing. */
+static const char *
+conninfo_resolve(RpPublisher *publisher)
+{
+	ServerLookup lookup = {0};
+	const ErrorData *error;
+
+	if (sscanf(publisher->conninfo, RP_SERVER_OF_OWNER("%u"), &lookup.server, &lookup.owner) != 2)
+		return publisher->conninfo;
+	if ((error = rp_attempt_if(server_look_up, &lookup, rp_is_no_cancellation)) != NULL)
+		rp_text_store(publisher->error, sizeof(publisher->error), error->message);
+	return lookup.conninfo;
+}
+
 static bool
 publisher_connect(RpPublisher *publisher)
 {
-	RpConnectTarget target = {.dsn = publisher->conninfo,
+	RpConnectTarget target = {.dsn = conninfo_resolve(publisher),
 							  .application_name = "replp2p subscriber",
 							  .verbosity = PQERRORS_DEFAULT,
 							  .is_conninfo = true,
@@ -94,7 +126,7 @@ publisher_connect(RpPublisher *publisher)
 	char *error;
 
 	rp_publisher_close(publisher);
-	return rp_connect(&publisher->transport, &target, &error) &&
+	return target.dsn != NULL && rp_connect(&publisher->transport, &target, &error) &&
 		   value_fetch(publisher, "SELECT pg_catalog.set_config('search_path', '', false)") != NULL;
 }
 
@@ -104,12 +136,14 @@ rp_publisher_value(RpPublisher *publisher, const char *sql)
 {
 	char *value = publisher->transport.conn != NULL ? value_fetch(publisher, sql) : NULL;
 
+	publisher->error[0] = '\0';
 	if (value == NULL && publisher_connect(publisher))
 		value = value_fetch(publisher, sql);
 	if (value != NULL)
 		return value;
-	rp_text_store(publisher->error, sizeof(publisher->error),
-				  pchomp(PQerrorMessage(publisher->transport.conn)));
+	if (publisher->error[0] == '\0')
+		rp_text_store(publisher->error, sizeof(publisher->error),
+					  pchomp(PQerrorMessage(publisher->transport.conn)));
 	rp_publisher_close(publisher);
 	return NULL;
 }

@@ -22,7 +22,10 @@ typedef struct RpPublisherFacts
 /* The value of `until` if the publisher cannot join a group without a restart. */
 #define RP_UNTIL_RESTART PG_UINT64_MAX
 
-/* Prepare a connection, which the first query opens. It ends with CurrentMemoryContext. */
+/*
+ * Prepare a connection, which the first query opens. It ends with CurrentMemoryContext. conninfo:
+ * as in query/subscriptions.h.
+ */
 RpPublisher *rp_publisher_make(const char *conninfo, int timeout_s);
 /* Close the connection. A further query opens it again. */
 void rp_publisher_close(RpPublisher *publisher);

@@ -3,6 +3,7 @@
  *	  The query for publications FOR ALL TABLES. The program replp2p uses it, too.
  *
  * The server cannot keep our tables out of such a publication. A subscriber stops if it lacks them.
+ * So the commands name its schemas instead. If it has an EXCEPT clause, they name its tables.
  *
  * A walsender finds a publication by its name, as of the change that it decodes. So a subscriber
  * notices nothing if one transaction gives the name to another publication, however far it lags.
@@ -23,8 +24,11 @@
 	" LOOP PERFORM pg_sleep(0.1); END LOOP; END'';\n" \
 	"DROP PUBLICATION %1$I;\nALTER PUBLICATION %2$I RENAME TO %1$I;\nCOMMIT;'," \
 	"  pubname, 'converted_' || p.oid," \
+	"  CASE WHEN EXISTS (SELECT FROM pg_publication_rel WHERE prpubid = p.oid) THEN" \
+	"  (SELECT ' FOR TABLE ' || string_agg(format('ONLY %I.%I', schemaname, tablename), ', ')" \
+	"   FROM pg_publication_tables t WHERE t.pubname = p.pubname AND schemaname <> 'replp2p') ELSE" \
 	"  (SELECT ' FOR TABLES IN SCHEMA ' || string_agg(quote_ident(nspname), ', ' ORDER BY nspname)" \
-	"   FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$|replp2p$)')," \
+	"   FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$|replp2p$)') END," \
 	"  concat_ws(', ', 'publish = ' || quote_literal(concat_ws(', '," \
 	"    CASE WHEN pubinsert THEN 'insert' END, CASE WHEN pubupdate THEN 'update' END," \
 	"    CASE WHEN pubdelete THEN 'delete' END, CASE WHEN pubtruncate THEN 'truncate' END))," \
