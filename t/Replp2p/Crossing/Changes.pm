@@ -6,15 +6,18 @@
 package Replp2p::Crossing::Changes;
 use strict;
 use warnings;
-use List::Util qw(pairkeys);
+use List::Util qw(pairgrep pairkeys);
+use Replp2p;
 
 my $SIDE = 16;
+my $MAJOR = Replp2p->major;
 
 # Each change is one transaction. Its function gets an object with the methods at the end, and returns SQL.
 #
 #   empties       it removes all rows, and would hide the faults of other changes. So it runs apart from them.
 #   is_prepared   its transaction is prepared before it commits
-my @CHANGES = (
+#   since         the first version of PostgreSQL that has it
+my @CHANGES = pairgrep { ($b->{since} // 0) <= $MAJOR } (
 	insert => { sql => sub { $_[0]->insert(1000) } },
 	update => { sql => sub { $_[0]->update($_[0]->settings('id::int')) } },
 	update_key => { sql => sub { $_[0]->update('id = id::int + 2000') } },
@@ -25,6 +28,10 @@ my @CHANGES = (
 	copy => { sql => \&copy },
 	savepoint => { sql => \&savepoint },
 	prepared => { sql => sub { $_[0]->update($_[0]->settings('id::int')) . $_[0]->insert(7000) }, is_prepared => 1 },
+	copy_on_error => { since => 17, sql => \&copy_on_error },
+	merge_by_source => { since => 17, sql => \&merge_by_source },
+	returning_old => { since => 18, sql => \&returning_old },
+	upsert_select => { since => 19, sql => \&upsert_select },
 	truncate => { sql => \&truncate_and_fill, empties => 1 },
 );
 my %CHANGES = @CHANGES;
@@ -78,6 +85,43 @@ sub copy
 
 	return '\copy (SELECT ' . $self->row . ' FROM ' . $self->source(5000) . ") TO '$self->{file}'\n"
 	  . '\copy ' . $self->{table}->into . ' (' . $self->column_names . ") FROM '$self->{file}'\n";
+}
+
+# The last column is n. A third of the rows have no number there.
+sub copy_on_error
+{
+	my ($self) = @_;
+	my $row = $self->row =~ s/, i$/, CASE WHEN i % 3 = 0 THEN 'none' ELSE i::text END/r;
+
+	return "\\copy (SELECT $row FROM " . $self->source(8000) . ") TO '$self->{file}'\n"
+	  . '\copy ' . $self->{table}->into . ' (' . $self->column_names . ") FROM '$self->{file}' (ON_ERROR ignore)\n";
+}
+
+sub merge_by_source
+{
+	my ($self) = @_;
+	my ($t, $source, $is_own) = ($self->{table}->name, $self->source(9000), $self->condition);
+
+	return "WITH done AS (MERGE INTO $t t USING $source ON t.id::int = i"
+	  . " WHEN NOT MATCHED BY SOURCE AND $is_own AND id::int % 5 = 0 THEN DELETE"
+	  . " WHEN NOT MATCHED BY SOURCE AND $is_own THEN UPDATE SET " . $self->settings('id::int')
+	  . ' WHEN NOT MATCHED THEN INSERT (' . $self->column_names . ') VALUES (' . $self->row . ')'
+	  . " RETURNING merge_action(), t.*) SELECT FROM done LIMIT 0;\n";
+}
+
+sub returning_old
+{
+	my ($self) = @_;
+
+	return $self->update($self->settings('id::int')) =~ s/(.*);\n/WITH done AS ($1 RETURNING old, new) SELECT FROM done LIMIT 0;\n/r;
+}
+
+sub upsert_select
+{
+	my ($self) = @_;
+	my $action = $self->{table}->has('no_key') ? 'DO NOTHING' : '(' . $self->{table}->key . ') DO SELECT FOR UPDATE';
+
+	return $self->insert(0, 10000) =~ s/(.*);\n/WITH done AS ($1 ON CONFLICT $action RETURNING t.*) SELECT FROM done LIMIT 0;\n/r;
 }
 
 sub savepoint

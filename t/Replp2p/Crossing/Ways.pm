@@ -101,7 +101,7 @@ sub live
 	return sprintf('b has met %d conflicts', counter($g, 'conflicts') - $conflicts);
 }
 
-sub needs_old_rows { return $_[0]->has('no_key') && $_[1] !~ /^(?:insert|copy|upsert)$/ }
+sub needs_old_rows { return $_[0]->has('no_key') && $_[1] !~ /^(?:insert|copy|upsert)/ }
 
 # The list is that of "Keep up with the other nodes" in the manual.
 sub parallel_detour
