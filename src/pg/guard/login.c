@@ -16,7 +16,7 @@
  *
  * A trigger can decide by the result of a write, as in UPDATE users ... IF NOT FOUND THEN RAISE. So
  * a write that the node refuses runs all the same (membership/discard.h). All writes of that
- *trigger are rolled back when it returns. Its settings stay, because they can limit the session.
+ * trigger are rolled back when it returns. Its settings stay, because they can limit the session.
  *
  * Called by hooks.c.
  */

@@ -4,7 +4,7 @@
  *
  * A rollback restores the current user apart from the settings. If the setting "role" is kept, the
  * session would show the role that a login trigger has chosen, and have the rights of the former
- *one.
+ * one.
  *
  * Called by guard/login.c.
  */
