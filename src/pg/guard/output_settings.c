@@ -48,8 +48,9 @@ setting_needed(const Write *write, Oid type)
 }
 
 static bool
-casts_check(Node *node, Write *write)
+casts_check(Node *node, void *arg)
 {
+	const Write *write = arg;
 	const char *needed = NULL;
 
 	if (node != NULL && IsA(node, CoerceViaIO))
@@ -60,7 +61,7 @@ casts_check(Node *node, Write *write)
 					   get_rel_name(write->table)),
 				errdetail("An expression of the table would have another result on other nodes."),
 				errhint("Run %s first.", needed));
-	return expression_tree_walker(node, casts_check, write);
+	return expression_tree_walker(node, casts_check, arg);
 }
 
 void
