@@ -62,14 +62,14 @@ check: deps
 	@contrib/dev/check $(TESTS)
 
 long-deps:
-	@contrib/dev/install-deps clang-format-19 clang-tidy-22 libperl-critic-perl shellcheck mkdocs
+	@contrib/dev/install-deps clang-format-19 clang-19 clang-tidy-22 libperl-critic-perl shellcheck mkdocs
 	@contrib/dev/install-deps postgresql-$$(contrib/dev/pg-major)-repack || echo "pg_repack is not tested"
 
 check-long: long-deps
 	@status=0; contrib/dev/check --long $(TESTS) || status=$$?; \
 	$(if $(TESTS),,for step in check-newest lint-new; do contrib/dev/$$step || status=$$?; done;) exit $$status
 
-check-newest: deps
+check-newest: long-deps
 	@contrib/dev/check-newest $(TESTS)
 
 full-deps: long-deps lint-deps
@@ -258,9 +258,10 @@ ifeq ($(CC),)
 $(error no compiler for C23 was found)
 endif
 endif
-# The server's options are those of its own compiler.
+# The server's options and attributes are those of its own compiler.
 ifneq ($(findstring clang,$(CC)),)
-override CFLAGS += -Wno-unknown-warning-option -Wno-ignored-optimization-argument
+override CFLAGS += -Wno-unknown-warning-option -Wno-ignored-optimization-argument \
+	-Wno-ignored-attributes -Wno-cast-function-type-strict
 endif
 
 # The server's headers of version 15 are no valid C23.
