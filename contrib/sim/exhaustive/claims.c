@@ -154,7 +154,8 @@ bool
 absence_matters(const Work *w)
 {
 	bool matters = setting->handler == CUSTOM || setting->handler == BY_COLUMN ||
-				   setting->merge == MAX || setting->merge == MIN;
+				   setting->handler == BY_STATEMENT || setting->merge == MAX ||
+				   setting->merge == MIN;
 
 	for (int i = 0; i < w->history->n; i++)
 		matters |= w->history->txns[i].change >= 0 && in(w->node->applied, i);

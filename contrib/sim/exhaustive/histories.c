@@ -10,8 +10,9 @@
  * has by the rules.
  *
  *	  insert, update (of two kinds if there is a merged column: counters add or are set to 0, max
- *	  and min increase or decrease; for by_column, one for each column), delete, truncate, key
- *	  update, delete and insert in one transaction, handler change
+ *	  and min increase or decrease; for by_column, one for each column; for by_statement, also
+ *	  those that read a column, and two in one transaction), delete, truncate, key update, delete
+ *	  and insert in one transaction, handler change
  *
  * Some cases are left out because they would repeat others:
  *
@@ -133,13 +134,18 @@ txn_append_delete(Txn *t, int key)
 	t->nops++;
 }
 
-/* Set the values for by_column. An update changes column `variant`, and an insert changes both. */
+/* Set the values where columns are merged. An insert sets both. */
 static void
 op_change_column(Op *op, int n, const Row *before, int variant)
 {
-	int bits = before->image == 0 ? 0xFF : COLUMN_BITS(variant);
+	/* a = 1; b = 1; b = a + 1; a = a + 1, b = 1 */
+	static const uint8_t writes[] = {1, 2, 2, 3};
+	static const uint8_t reads[] = {0, 0, 1, 1};
+	int bits;
 
-	op->changed = (uint8_t) (before->image == 0 ? 3 : 1 << variant);
+	op->changed = before->image == 0 ? 3 : writes[variant];
+	op->reads = reads[variant];
+	bits = (in(op->changed, 0) ? COLUMN_BITS(0) : 0) | (in(op->changed, 1) ? COLUMN_BITS(1) : 0);
 	op->image = (uint8_t) ((before->image & ~bits) | ((n + 1) * 0x11 & bits));
 	if (setting->unique && before->image == 0)
 		op->unique[0] = (uint8_t) (1 + variant);
@@ -260,6 +266,17 @@ histories_try_operations(History *history, int n, int nodes, int keys)
 		}
 		if (row.image == 0)
 			continue;
+		if (setting->handler == BY_STATEMENT && !setting->unique)
+		{
+			Row between;
+
+			txn_begin(t, "update twice", key, 0);
+			(void) txn_append_store(t, n, key, &row, 0);
+			between = rules_stored(&t->ops[0]);
+			(void) txn_append_store(t, n, key, &between, 2);
+			if (!histories_continue(history, n, nodes, now))
+				return false;
+		}
 		txn_begin(t, "delete", key, 0);
 		txn_append_delete(t, key);
 		if (!histories_continue(history, n, nodes, now))

@@ -16,7 +16,7 @@
 #define ANCIENT_IMAGE 200 /* of the rows that exist at the start */
 #define ANCIENT_COLUMN 1000
 
-/* For by_column, an image has two columns of four bits. The unique value belongs to column 0. */
+/* Where columns are merged, an image has two of four bits. The unique value belongs to column 0. */
 #define N_COLUMNS 2
 #define COLUMN_BITS(c) (0xF << 4 * (c))
 
@@ -27,7 +27,8 @@ typedef struct Op
 	uint8_t step;
 	P2pOp op;
 	uint8_t image;     /* 1 .. 250: all columns except the merged one */
-	uint8_t changed;   /* for by_column; bit c: it has changed column c of the image */
+	uint8_t changed;   /* where columns are merged; bit c: it has set column c of the image */
+	uint8_t reads;     /* for by_statement; bit c: it has read column c */
 	int16_t column;    /* the merged column */
 	int16_t delta;     /* what was added to it */
 	uint8_t unique[2]; /* 0: NULL */

@@ -13,21 +13,11 @@
 void
 key_set_add(const History *history, Node *node, int txn, const Op *op)
 {
-	P2pKeySet *set = &node->sets[op->key];
-	const Txn *t = &history->txns[txn];
-	int epoch = rules_epoch(history, txn);
-	P2pKeyVersion version = {.version = t->version,
-							 .step = op->step,
-							 .op = op->op,
-							 .deps = t->deps.entries,
-							 .ndeps = t->deps.count,
-							 .is_delta = op->op != P2P_OP_DELETE &&
-										 rules_merge_seen(history, txn) == COUNTER,
-							 .payload = (void *) (uintptr_t) op};
+	P2pKeyVersion version = rules_key_version(history, txn, op);
 
-	if (epoch >= 0 && plant != PLANT_no_epochs)
-		version.epoch = history->txns[epoch].version;
-	(void) p2p_keyset_add(set, &version);
+	if (plant == PLANT_no_epochs)
+		version.epoch = (P2pVersion) {0};
+	(void) p2p_keyset_add(&node->sets[op->key], &version);
 }
 
 int

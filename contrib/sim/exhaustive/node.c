@@ -16,7 +16,8 @@
  *	  forget	The node drops stable versions from key sets, tombstones and version index. A
  *				version is stable if all transactions that have not seen it are here. The model does
  *				this also while a handler change is new, which the server does not. With
- *				by_column, those transactions must be stable themselves.
+ *				by_column, those transactions must be stable themselves. With by_statement, the same
+ *				must hold for them in turn.
  *	  restart	Key sets are built from the logs, which have what is not forgotten. What was only in
  *				memory is lost. The machine may have stopped: then the batches that apply has
  *				committed return to the logs from the notes before the commits.
@@ -536,6 +537,8 @@ try_forget(Search *search, const Node *node)
 	unsigned stable = search_stable(search, node);
 
 	if (has_columns() && plant != PLANT_stable_once)
+		stable = stable_twice(history, stable);
+	if (may_have(BY_STATEMENT) && plant != PLANT_stable_once && plant != PLANT_stable_twice)
 		stable = stable_twice(history, stable);
 	stable &= ~(unsigned) node->forgotten;
 	if (is_both())

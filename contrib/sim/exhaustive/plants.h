@@ -36,6 +36,8 @@
 	X(covered_changes, "by_column forgets what covered versions have changed") \
 	X(columns_pairwise, "by_column writes the columns of the newcomer into the row") \
 	X(stable_once, "by_column forgets a version while a concurrent one is not stable") \
+	X(stable_twice, "by_statement forgets a version as early as by_column does") \
+	X(void_deltas, "by_statement adds the delta of an update whose row was deleted") \
 	X(unchecked_merge, "a merged row may violate a CHECK") \
 	X(violation_keeps_row, "the row stays as it is if the merged one violates a CHECK") \
 	X(no_epochs, "versions are compared by stamp alone") \

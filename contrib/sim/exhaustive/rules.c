@@ -3,8 +3,8 @@
  *	  The result of a set of transactions, by definition.
  *
  * This file follows the rules, with explicit sets of "has seen", and uses the position of a
- * transaction in the history as its version. It uses no code of the core. The order of arrival
- * cannot matter, because it is not known here.
+ * transaction in the history as its version. It uses no code of the core, except for the rows of
+ * by_statement (statements.c). The order of arrival cannot matter, because it is not known here.
  *
  * The order of versions is (handler epoch, transaction, step). The epoch is the greatest handler
  * change in the past, or -1.
@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "settings.h"
+#include "statements.h"
 
 /* One version of a key. */
 typedef struct Version
@@ -122,6 +123,52 @@ rules_stored(const Op *op)
 		Row) {.image = op->image, .column = op->column, .unique = {op->unique[0], op->unique[1]}};
 }
 
+P2pKeyVersion
+rules_key_version(const History *history, int txn, const Op *op)
+{
+	const Txn *t = &history->txns[txn];
+	int epoch = rules_epoch(history, txn);
+
+	return (P2pKeyVersion) {.version = t->version,
+							.step = op->step,
+							.op = op->op,
+							.epoch = epoch < 0 ? (P2pVersion) {0} : history->txns[epoch].version,
+							.deps = t->deps.entries,
+							.ndeps = t->deps.count,
+							.is_delta = op->op != P2P_OP_DELETE &&
+										rules_merge_seen(history, txn) == COUNTER,
+							.payload = (void *) (uintptr_t) op};
+}
+
+Row
+rules_statements(const P2pKeySet *set)
+{
+	const Op *columns[N_COLUMNS];
+	Row whole = rules_stored(statements_choose(set, columns));
+	Row row = whole;
+
+	for (int c = 0; c < N_COLUMNS; c++)
+		rules_column_take(&row, c, columns[c]);
+	return rules_violates(&row) ? whole : row;
+}
+
+/* Return the row of by_statement for a set that has forgotten nothing. */
+static Row
+versions_by_statement(const History *history, const Versions *all)
+{
+	P2pKeyVersion room[MAX_VERSIONS];
+	P2pKeySet set = {.versions = room, .capacity = MAX_VERSIONS};
+
+	for (int i = 0; i < all->n; i++)
+	{
+		P2pKeyVersion version =
+			rules_key_version(history, all->versions[i].txn, all->versions[i].op);
+
+		(void) p2p_keyset_add(&set, &version);
+	}
+	return rules_statements(&set);
+}
+
 Row
 rules_row(const History *history, unsigned set, int key)
 {
@@ -138,6 +185,8 @@ rules_row(const History *history, unsigned set, int key)
 	if (rules_handler_seen(history, winner->txn) == CUSTOM && siblings.n > 1 &&
 		versions_fold(&siblings, &folded))
 		row = folded;
+	if (rules_handler_seen(history, winner->txn) == BY_STATEMENT)
+		row = versions_by_statement(history, &all);
 	if (row.image == 0)
 		return (Row) {.writer = (uint8_t) (winner->txn + 1)};
 	if (rules_handler_seen(history, winner->txn) == BY_COLUMN)
@@ -148,7 +197,9 @@ rules_row(const History *history, unsigned set, int key)
 		if (!rules_violates(&folded))
 			row = folded;
 	}
-	row.column = (int16_t) merged_column(history, &all, &siblings);
+	if (rules_merge_seen(history, winner->txn) != NO_MERGE ||
+		rules_handler_seen(history, winner->txn) != BY_STATEMENT)
+		row.column = (int16_t) merged_column(history, &all, &siblings);
 	row.writer = (uint8_t) (winner->txn + 1);
 	return row;
 }
@@ -357,6 +408,26 @@ merged_extreme(const Versions *siblings, Merge merge)
 }
 
 /*
+ * Return whether version i is an update of by_statement that has seen neither a delete of its
+ * epoch nor any insert since.
+ */
+static bool
+updates_deleted_row(const History *history, const Versions *all, int deletion, int i)
+{
+	const Version *update = &all->versions[i];
+
+	if (deletion < 0 || update->op->op != P2P_OP_UPDATE ||
+		rules_handler_seen(history, update->txn) != BY_STATEMENT ||
+		rules_epoch(history, all->versions[deletion].txn) != rules_epoch(history, update->txn))
+		return false;
+	for (int j = deletion; j < i; j++)
+		if (all->versions[j].op->op != P2P_OP_UPDATE &&
+			version_is_in_past(history, &all->versions[j], update))
+			return false;
+	return true;
+}
+
+/*
  * Return the sum of a counter: the value at the greatest delete or absolute value, and all deltas
  * above it.
  */
@@ -364,16 +435,20 @@ static int
 merged_count(const History *history, const Versions *all)
 {
 	int value = history->old_rows ? ANCIENT_COLUMN : 0;
+	int deletion = -1;
 
 	for (int i = 0; i < all->n; i++)
 	{
 		const Op *op = all->versions[i].op;
 
 		if (op->op == P2P_OP_DELETE)
+		{
 			value = 0;
+			deletion = i;
+		}
 		else if (rules_merge_seen(history, all->versions[i].txn) != COUNTER)
 			value = op->column;
-		else
+		else if (!updates_deleted_row(history, all, deletion, i))
 			value += op->delta;
 	}
 	return value;

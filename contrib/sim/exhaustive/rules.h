@@ -5,6 +5,8 @@
 #ifndef EXHAUSTIVE_RULES_H
 #define EXHAUSTIVE_RULES_H
 
+#include "p2p_keyset.h"
+
 #include "history.h"
 #include "settings.h"
 
@@ -31,6 +33,10 @@ void rules_column_take(Row *row, int c, const Op *op);
 bool rules_violates(const Row *row);
 /* Return the row that an operation stores. Image 0 means a delete. */
 Row rules_stored(const Op *op);
+/* Return an operation of a transaction as a version for a key set. */
+P2pKeyVersion rules_key_version(const History *history, int txn, const Op *op);
+/* Return the row of by_statement. Its merged column is that of the last head. */
+Row rules_statements(const P2pKeySet *set);
 /*
  * Return the row of a key after the transactions in set are applied. Not for settings with a unique
  * column.

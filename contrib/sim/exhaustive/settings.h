@@ -12,7 +12,8 @@ typedef enum Handler
 	LAST_WRITER_WINS,
 	VECTOR_CLOCK,
 	CUSTOM,
-	BY_COLUMN
+	BY_COLUMN,
+	BY_STATEMENT
 } Handler;
 
 typedef enum Merge
@@ -71,13 +72,19 @@ is_both(void)
 	return setting->tracked && setting->unique;
 }
 
-/* Return whether the handler is by_column, or can become that. */
+/* Return whether the table has this handler, or can get it. */
+static inline bool
+may_have(Handler handler)
+{
+	return setting->handler == handler || (setting->nchanges > 0 && !setting->changes[0].is_merge &&
+										   setting->changes[0].to == (int) handler);
+}
+
+/* Return whether a row can get its columns from different versions. */
 static inline bool
 has_columns(void)
 {
-	return setting->handler == BY_COLUMN ||
-		   (setting->nchanges > 0 && !setting->changes[0].is_merge &&
-			setting->changes[0].to == BY_COLUMN);
+	return may_have(BY_COLUMN) || may_have(BY_STATEMENT);
 }
 
 #endif /* EXHAUSTIVE_SETTINGS_H */

@@ -13,6 +13,7 @@
 
 #include "p2p_columns.h"
 #include "p2p_keyset.h"
+#include "p2p_statements.h"
 
 #include "capture.h"
 #include "key_set.h"
@@ -29,7 +30,9 @@ static Row tracked_columns(const P2pKeySet *set, P2pSiblings siblings, int newco
 static void merge_column(const History *history, Node *node, int key, int newcomer, Row here,
 						 const P2pKeyVersion *const *siblings, uint32_t n, Row *row, bool *rewrite);
 static void merge_extreme(Merge merge, const P2pKeyVersion *const *siblings, uint32_t n, Row *row);
-static void merge_count(Node *node, int key, int newcomer, Row here, Row *row);
+static void merge_count(const History *history, P2pKeySet *set, int newcomer, Row here, Row *row);
+static bool adds_nothing(const History *history, const P2pKeySet *set,
+						 const P2pKeyVersion *version);
 
 void
 tracked_act(const History *history, Node *node, int self, int txn)
@@ -150,6 +153,11 @@ tracked_judge(const History *history, Node *node, int self, int key, int newcome
 		verdict.row = answers ? folded : newer;
 		verdict.row.column = key_set_op(winner)->column;
 	}
+	else if (handler == BY_STATEMENT && n > 1)
+	{
+		verdict.rewrite = true;
+		verdict.row = rules_statements(set);
+	}
 	else if (winner->op == P2P_OP_DELETE)
 		verdict.row = (Row) {0};
 	else if (handler == BY_COLUMN && n > 1)
@@ -232,7 +240,7 @@ merge_column(const History *history, Node *node, int key, int newcomer, Row here
 		}
 	}
 	else if (rules_may_count())
-		merge_count(node, key, newcomer, here, row);
+		merge_count(history, &node->sets[key], newcomer, here, row);
 }
 
 static void
@@ -254,9 +262,8 @@ merge_extreme(Merge merge, const P2pKeyVersion *const *siblings, uint32_t n, Row
 
 /* Update a counter: the existing value, and what the newcomer adds. */
 static void
-merge_count(Node *node, int key, int newcomer, Row here, Row *row)
+merge_count(const History *history, P2pKeySet *set, int newcomer, Row here, Row *row)
 {
-	P2pKeySet *set = &node->sets[key];
 	P2pKeyVersion *came = newcomer < 0 ? NULL : &set->versions[newcomer];
 	P2pCounterStep step = came == NULL ? P2P_COUNTER_KEEP : p2p_keyset_counter_step(set, came);
 	bool loses = came != NULL && p2p_keyset_winner(set) != came;
@@ -264,6 +271,8 @@ merge_count(Node *node, int key, int newcomer, Row here, Row *row)
 	P2pKeySet view = *set;
 	P2pKeyVersion versions[MAX_VERSIONS];
 
+	if (step == P2P_COUNTER_ADD && adds_nothing(history, set, came))
+		step = P2P_COUNTER_KEEP;
 	if (plant == PLANT_losing_delta && loses && step == P2P_COUNTER_ADD)
 		step = P2P_COUNTER_KEEP;
 	if (plant == PLANT_losing_delete && loses && came->op == P2P_OP_DELETE)
@@ -293,10 +302,18 @@ merge_count(Node *node, int key, int newcomer, Row here, Row *row)
 		case P2P_COUNTER_RESTART:
 			row->column = came->op == P2P_OP_DELETE ? 0 : key_set_op(came)->column;
 			for (uint32_t i = 0; i < view.count; i++)
-				if (p2p_keyset_counts(&view, &view.versions[i]))
+				if (p2p_keyset_counts(&view, &view.versions[i]) &&
+					!adds_nothing(history, set, &set->versions[i]))
 					row->column = (int16_t) (row->column + key_set_op(&view.versions[i])->delta);
 			break;
 	}
+}
+
+static bool
+adds_nothing(const History *history, const P2pKeySet *set, const P2pKeyVersion *version)
+{
+	return rules_handler_seen(history, key_set_txn(history, version)) == BY_STATEMENT &&
+		   plant != PLANT_void_deltas && p2p_statements_updates_deleted(set, version);
 }
 
 bool
