@@ -58,6 +58,8 @@ typedef struct Order
 
 static const P2pKeyVersion *existence_decider(const P2pKeySet *set);
 static bool is_same_epoch(const P2pKeyVersion *a, const P2pKeyVersion *b);
+static Order order_choose(const P2pHeads *heads, const P2pKeyVersion *const *sources, Side early,
+						  Side late);
 static void sides_mark(const P2pHeads *heads, const P2pKeyVersion *late);
 static Columns columns_doubted(const P2pHeads *heads, const P2pKeyVersion *const *sources,
 							   const P2pKeyVersion *late);
@@ -144,17 +146,11 @@ p2p_statements_merge(const P2pHeads *heads, const P2pKeyVersion **sources)
 	for (uint32_t h = 1; h < heads->count; h++)
 	{
 		Side late = {LATE, heads->versions[h]};
+		Order order;
 
 		assert(late.last->op == P2P_OP_UPDATE);
 		sides_mark(heads, late.last);
-
-		Columns doubted = columns_doubted(heads, sources, late.last);
-		Order order = order_try(heads, EARLY, late, &doubted);
-		Order reverse = order_try(heads, LATE, early, &doubted);
-
-		if (reverse.fallbacks < order.fallbacks ||
-			(reverse.fallbacks == order.fallbacks && reverse.losers < order.losers))
-			order = reverse;
+		order = order_choose(heads, sources, early, late);
 		for (uint32_t c = 0; c < heads->ncolumns; c++)
 		{
 			bool is_undone = columns_have(&order.undone, c);
@@ -166,6 +162,19 @@ p2p_statements_merge(const P2pHeads *heads, const P2pKeyVersion **sources)
 		early.last = order.second.last;
 	}
 	return may_have_lost;
+}
+
+/* Prefer fewer columns that fall back, then fewer losers, then the order of the stamps. */
+static Order
+order_choose(const P2pHeads *heads, const P2pKeyVersion *const *sources, Side early, Side late)
+{
+	Columns doubted = columns_doubted(heads, sources, late.last);
+	Order order = order_try(heads, EARLY, late, &doubted);
+	Order reverse = order_try(heads, LATE, early, &doubted);
+
+	if (reverse.fallbacks != order.fallbacks)
+		return reverse.fallbacks < order.fallbacks ? reverse : order;
+	return reverse.losers < order.losers ? reverse : order;
 }
 
 /* Make the previous late side a part of the early one, and mark the past of the next head. */
