@@ -18,47 +18,32 @@
  */
 #include "postgres.h"
 
-#include "access/genam.h"
 #include "access/htup_details.h"
-#include "access/table.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_namespace.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "utils/fmgroids.h"
-#include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
 #include "guard/temporary_types.h"
 #include "node/local_node.h"
+#include "support/depend.h"
 
 /*
  * Return the name of a type if it is temporary, and neither a row type nor an array. Otherwise
- * return NULL. No cache has the row of the present command yet.
+ * return NULL.
  */
 static char *
 temporary_name(Oid type)
 {
-	Relation catalog = table_open(TypeRelationId, AccessShareLock);
-	ScanKeyData key;
-	SysScanDesc scan;
-	HeapTuple row;
-	char *name = NULL;
+	HeapTuple row = rp_accessed_row(TypeRelationId, type);
+	Form_pg_type form = row != NULL ? (Form_pg_type) GETSTRUCT(row) : NULL;
 
-	ScanKeyInit(&key, Anum_pg_type_oid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(type));
-	scan = systable_beginscan(catalog, TypeOidIndexId, true, SnapshotSelf, 1, &key);
-	row = systable_getnext(scan);
-	if (HeapTupleIsValid(row))
-	{
-		Form_pg_type form = (Form_pg_type) GETSTRUCT(row);
-
-		if (isAnyTempNamespace(form->typnamespace) && form->typtype != TYPTYPE_COMPOSITE &&
-			!IsTrueArrayType(form))
-			name = pstrdup(NameStr(form->typname));
-	}
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return name;
+	if (form == NULL || !isAnyTempNamespace(form->typnamespace) ||
+		form->typtype == TYPTYPE_COMPOSITE || IsTrueArrayType(form))
+		return NULL;
+	return NameStr(form->typname);
 }
 
 void

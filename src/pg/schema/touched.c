@@ -11,8 +11,6 @@
  */
 #include "postgres.h"
 
-#include "access/genam.h"
-#include "access/table.h"
 #include "access/htup_details.h"
 #include "access/transam.h"
 #include "catalog/catalog.h"
@@ -35,9 +33,7 @@
 #include "nodes/makefuncs.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
-#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
-#include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
 #include "node/workers/worker.h"
@@ -333,26 +329,16 @@ is_of_extension(const ObjectAddress *object)
 
 /*
  * List the table of a new NOT NULL constraint. For ADD CONSTRAINT, the server does not report that
- * it alters the column in each child. The new row is not yet visible to the catalog caches.
+ * it alters the column in each child.
  */
 static void
 not_null_table_list(RpTouched *touched, Oid constraint)
 {
-	Relation catalog = table_open(ConstraintRelationId, AccessShareLock);
-	const FormData_pg_constraint *form;
-	ScanKeyData key;
-	SysScanDesc scan;
-	HeapTuple row;
+	HeapTuple row = rp_accessed_row(ConstraintRelationId, constraint);
+	const FormData_pg_constraint *form = row != NULL ? (Form_pg_constraint) GETSTRUCT(row) : NULL;
 
-	ScanKeyInit(&key, Anum_pg_constraint_oid, BTEqualStrategyNumber, F_OIDEQ,
-				ObjectIdGetDatum(constraint));
-	scan = systable_beginscan(catalog, ConstraintOidIndexId, true, SnapshotSelf, 1, &key);
-	row = systable_getnext(scan);
-	form = row != NULL ? (Form_pg_constraint) GETSTRUCT(row) : NULL;
 	if (form != NULL && form->contype == CONSTRAINT_NOTNULL && OidIsValid(form->conrelid))
 		relation_list(touched, form->conrelid);
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
 }
 
 /* Add an object that is created, altered, or about to be dropped. */

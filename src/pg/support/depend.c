@@ -19,6 +19,7 @@
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
+#include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
 #include "server/compat_values.h"
@@ -158,6 +159,23 @@ rp_accessed_oid(const ObjectAddress *object)
 	return object->classId == AttrDefaultRelationId && object->objectSubId > 0
 			   ? GetAttrDefaultOid(object->objectId, (AttrNumber) object->objectSubId)
 			   : object->objectId;
+}
+
+HeapTuple
+rp_accessed_row(Oid class_id, Oid object_id)
+{
+	Relation catalog = table_open(class_id, AccessShareLock);
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple row;
+
+	ScanKeyInit(&key, get_object_attnum_oid(class_id), BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(object_id));
+	scan = systable_beginscan(catalog, get_object_oid_index(class_id), true, SnapshotSelf, 1, &key);
+	row = heap_copytuple(systable_getnext(scan));
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return row;
 }
 
 Oid

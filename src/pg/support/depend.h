@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "access/htup.h"
 #include "catalog/dependency.h"
 #include "catalog/pg_depend.h"
 #include "catalog/pg_shdepend.h"
@@ -52,6 +53,8 @@ void rp_walk_end(RpWalk *walk);
 
 /* Return an object's OID. The object access hook names a new default by its table and column. */
 Oid rp_accessed_oid(const ObjectAddress *object);
+/* Return a copy of an object's row, or NULL. In that hook, no cache has the new row yet. */
+HeapTuple rp_accessed_row(Oid class_id, Oid object_id);
 /* Return the schema of an object, or InvalidOid if it has none or is gone. Takes no lock. */
 Oid rp_object_schema(Oid class_id, Oid object_id);
 /* The same, for its owner. */
