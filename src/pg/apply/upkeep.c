@@ -41,7 +41,7 @@
 #include "node/progress/progress.h"
 #include "node/subjects/stats.h"
 #include "schema/closure/confirm.h"
-#include "schema/late_rows/relax.h"
+#include "schema/late_rows/relaxed.h"
 #include "schema/late_rows/translate.h"
 #include "schema/run/pending.h"
 #include "schema/run/seen.h"
@@ -115,7 +115,7 @@ schema_upkeep(RpNode *node)
 	int64 due_us = rp_pending_upkeep(node);
 	int64 closures_us = rp_closures_upkeep(node);
 
-	rp_relax_upkeep(translate_us != 0);
+	rp_relaxed_upkeep(translate_us != 0);
 	if (!rp_may_have_voids(node)) /* void commands must not push others out */
 		rp_commands_upkeep(node);
 	if (closures_us != 0)

@@ -122,7 +122,6 @@ rp_feed_state_owners_check(void)
 					errmsg("table " RP_FEEDS_SCHEMA ".%s is missing, or belongs to no superuser",
 						   step->table),
 					errhint("Give the schema and its tables to a superuser. replp2p.add_partner() "
-							"creates a "
-							"missing table."));
+							"creates a missing table."));
 	}
 }

@@ -43,8 +43,8 @@ static const char inherited_not_null_sql[] =
 	"SELECT format('UPDATE pg_catalog.pg_constraint SET conislocal = false"
 	" WHERE conrelid = pg_catalog.to_regclass(%L) AND conname = %L;', conrelid::regclass, conname)"
 	" FROM pg_constraint WHERE contype = 'n' AND convalidated AND NOT conislocal"
-	" AND conrelid IN (SELECT inhrelid FROM pg_inherits JOIN pg_constraint p ON p.conrelid = "
-	"inhparent"
+	" AND conrelid IN (SELECT inhrelid FROM pg_inherits"
+	"  JOIN pg_constraint p ON p.conrelid = inhparent"
 	"  JOIN pg_class c ON c.oid = inhrelid"
 	"  WHERE p.contype = 'n' AND NOT p.convalidated AND relpersistence <> 't')";
 

@@ -67,7 +67,7 @@ rp_not_null_is_required(Oid table, const char *column)
 	return rp_catalog_execute(
 			   "SELECT FROM pg_attribute WHERE attrelid = $1 AND attname = $2"
 			   " AND (attidentity <> '' OR EXISTS (SELECT FROM pg_index WHERE indrelid = $1"
-			   "  AND (indisprimary OR indisreplident) AND attnum = ANY (indkey[0:indnkeyatts - "
-			   "1])))",
+			   "  AND (indisprimary OR indisreplident)"
+			   "  AND attnum = ANY (indkey[0:indnkeyatts - 1])))",
 			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }

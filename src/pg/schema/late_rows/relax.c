@@ -22,10 +22,7 @@
  * A CHECK is also added NOT VALID if it reads a table of which this node has no replica.
  * CHECK and NOT NULL are also relaxed if displaced rows may violate them (unseen_rows.c).
  *
- * New rows are checked in any case. Once no older row can arrive, each node tries to validate the
- * constraint, and to set NOT NULL again. That succeeds when somebody has corrected the rows.
- * A NOT NULL that is NOT VALID is tried earlier: a command that adds a primary key fails until it
- * is valid, and another late row can relax it again.
+ * New rows are checked in any case. relaxed.c validates the constraint later.
  *
  * Called by receive.c and publish.c, and by the apply worker.
  */
@@ -43,13 +40,10 @@
 #include "common/hashfn.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
-#include "pgstat.h"
 #include "storage/lmgr.h"
 #include "tcop/dest.h"
 #include "tcop/utility.h"
-#include "utils/backend_status.h"
 #include "utils/builtins.h"
-#include "utils/guc.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -60,21 +54,15 @@
 #include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "query/constraint.h"
-#include "query/old_blockers.h"
 #include "query/pinned_name.h"
-#include "query/sql_command.h"
 #include "rights/owner.h"
 #include "schema/command.h"
 #include "schema/late_rows/not_valid.h"
-#include "schema/late_rows/proofs.h"
 #include "schema/late_rows/relax.h"
+#include "schema/late_rows/relaxed.h"
 #include "schema/late_rows/translate.h"
 #include "server/compat_constraints.h"
 #include "support/attempt.h"
-#include "support/monotonic.h"
-
-#define UPKEEP_INTERVAL_US ((int64) 10000000)
-#define LOCK_TIMEOUT "1s"
 
 /* A foreign key that is dropped while a command runs, or a constraint to enforce after it. */
 typedef struct Key
@@ -91,19 +79,12 @@ typedef struct Column
 	const char *name;
 } Column;
 
-static bool any = true;         /* a constraint may be relaxed; true until the table was read */
-static int64 next_early_us = 0; /* of the next upkeep while older rows may arrive */
-
 static AlterTableCmd *stand_in_add(const AlterTableStmt *statement, const char *column_name);
 static void stand_ins_drop(const AlterTableStmt *statement, Oid table);
 static void constraints_relax(Oid table);
 static List *keys_drop(Oid table, const char *name);
 static void key_set(const Key *key, bool enforces);
 static const char *column_of(Oid relation, const char *constraint);
-static void note(Oid relation, const char *constraint, const char *column);
-static void table_lock(Oid relation);
-static void alter(Oid relation, const char *change, Oid referenced);
-static void restore(Oid relation, const char *constraint, const char *column);
 
 /* Return the name of the constraint that stands for NOT NULL; the same on all nodes. */
 static char *
@@ -200,7 +181,7 @@ not_null_set(const AlterTableStmt *statement, Oid table, char *column)
 	bool is_only = !statement->relation->inh && find_inheritance_children(table, NoLock) != NIL;
 
 	if (present != NULL && !present->convalidated)
-		note(table, NameStr(present->conname), "");
+		rp_relaxed_add(table, NameStr(present->conname), "");
 	return not_null_add(statement, column,
 						not_null_make(NULL, present != NULL ? present->connoinherit : is_only));
 }
@@ -277,7 +258,7 @@ part_relax(const AlterTableStmt *statement, Oid table, AlterTableCmd *part, List
 			*keys = list_concat(keys_drop(table, ""), *keys);
 			break;
 		case RP_DEMANDS_VALID:
-			note(table, part->name, column_of(table, part->name));
+			rp_relaxed_add(table, part->name, column_of(table, part->name));
 			return NIL;
 		case RP_DEMANDS_ENFORCED:
 			*keys = lappend(*keys, key_to_enforce(table, rp_part_constraint_name(part)));
@@ -383,7 +364,7 @@ constraints_relax(Oid table)
 		Oid relation = DatumGetObjectId(rp_column(i, 1));
 
 		CacheInvalidateRelcacheByRelid(relation);
-		note(relation, NameStr(*DatumGetName(rp_column(i, 2))), "");
+		rp_relaxed_add(relation, NameStr(*DatumGetName(rp_column(i, 2))), "");
 	}
 	rp_catalog_close(&catalog);
 	CommandCounterIncrement();
@@ -430,9 +411,10 @@ keys_drop(Oid table, const char *name)
 	}
 	rp_catalog_close(&catalog);
 	foreach(cell, keys)
-		alter(((Key *) lfirst(cell))->table,
-			  psprintf("DROP CONSTRAINT %s", quote_identifier(((Key *) lfirst(cell))->name)),
-			  InvalidOid);
+		rp_relaxed_table_alter(((Key *) lfirst(cell))->table,
+							   psprintf("DROP CONSTRAINT %s",
+										quote_identifier(((Key *) lfirst(cell))->name)),
+							   InvalidOid);
 	return keys;
 }
 
@@ -480,7 +462,7 @@ constraint_enforce(Oid table, const char *name)
 	{
 		foreach(cell, keys_drop(table, name))
 			key_set(lfirst(cell), true);
-		note(table, name, "");
+		rp_relaxed_add(table, name, "");
 		return;
 	}
 	foreach(cell, named->connoinherit ? list_make1_oid(table)
@@ -491,7 +473,7 @@ constraint_enforce(Oid table, const char *name)
 		if (check == NULL || rp_constraint_is_enforced(check))
 			continue;
 		rp_not_valid_set(check);
-		note(check->conrelid, name, "");
+		rp_relaxed_add(check->conrelid, name, "");
 	}
 }
 
@@ -550,7 +532,7 @@ rp_relax_note(const RpTouched *touched, const List *keys)
 
 			ReleaseSysCache(tuple);
 			if (relaxed)
-				note(relation, name, column_of(relation, name));
+				rp_relaxed_add(relation, name, column_of(relation, name));
 		}
 	}
 }
@@ -571,20 +553,6 @@ column_of(Oid relation, const char *constraint)
 	}
 	table_close(rel, NoLock);
 	return column;
-}
-
-/* Remember a constraint that is to be validated. */
-static void
-note(Oid relation, const char *constraint, const char *column)
-{
-	RpArg args[] = {rp_arg_oid(relation), rp_arg_name(constraint), rp_arg_name(column)};
-
-	(void) rp_catalog_execute(
-		"INSERT INTO replp2p.relaxed_constraints (relation, constraint_name, column_name)"
-		" VALUES ($1, $2, $3) ON CONFLICT DO NOTHING",
-		SPI_OK_INSERT, args, lengthof(args));
-	any = true;
-	next_early_us = rp_monotonic_us() + UPKEEP_INTERVAL_US; /* the late row comes first */
 }
 
 /* Return whether a column is NOT NULL in a table and in all its descendants. */
@@ -635,12 +603,13 @@ not_null_relax(void *arg)
 	const Column *column = arg;
 	char *constraint = not_null_name(get_rel_name(column->table), column->name);
 
-	alter(column->table,
-		  psprintf("ALTER %1$s DROP NOT NULL,"
-				   " ADD CONSTRAINT %2$s CHECK (%1$s IS DISTINCT FROM NULL) NOT VALID",
-				   quote_identifier(column->name), quote_identifier(constraint)),
-		  InvalidOid);
-	note(column->table, constraint, column->name);
+	rp_relaxed_table_alter(
+		column->table,
+		psprintf("ALTER %1$s DROP NOT NULL,"
+				 " ADD CONSTRAINT %2$s CHECK (%1$s IS DISTINCT FROM NULL) NOT VALID",
+				 quote_identifier(column->name), quote_identifier(constraint)),
+		InvalidOid);
+	rp_relaxed_add(column->table, constraint, column->name);
 }
 
 /* Replace NOT NULL by its stand-in, if a row had not seen it. Return whether that was done. */
@@ -683,7 +652,7 @@ chosen_keys_remove(Oid table, const char *column)
 		caller);
 	rp_catalog_close(&catalog);
 	foreach(cell, tables)
-		alter(lfirst_oid(cell), "REPLICA IDENTITY DEFAULT", InvalidOid);
+		rp_relaxed_table_alter(lfirst_oid(cell), "REPLICA IDENTITY DEFAULT", InvalidOid);
 }
 
 /* Make NOT NULL constraints NOT VALID, if a row had not seen them. Return whether that was done. */
@@ -702,14 +671,14 @@ not_null_invalidate(Oid relation, const char *column, const RpSlotVersion *versi
 		Oid table = lfirst_oid(cell);
 		const FormData_pg_constraint *constraint;
 
-		table_lock(table);
+		rp_relaxed_table_lock(table);
 		chosen_keys_remove(table, column);
 		constraint = rp_not_null_constraint(table, column);
 		if (constraint == NULL || rp_not_null_is_required(table, column))
 			ereport(ERROR, errcode(ERRCODE_NOT_NULL_VIOLATION),
 					errmsg("cannot relax the not-null constraint of column \"%s\"", column));
 		rp_not_valid_set(constraint);
-		note(table, NameStr(constraint->conname), "");
+		rp_relaxed_add(table, NameStr(constraint->conname), "");
 	}
 	return is_late;
 }
@@ -747,150 +716,4 @@ rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 	PG_END_TRY();
 	MemoryContextSwitchTo(caller);
 	return relaxed;
-}
-
-void
-rp_relax_upkeep(bool older_rows_may_arrive)
-{
-	static int64 next_late_us = 0;
-	int64 *next_us = older_rows_may_arrive ? &next_early_us : &next_late_us;
-	RpArg only_not_null = rp_arg_bool(older_rows_may_arrive);
-	MemoryContext caller = CurrentMemoryContext;
-	RpCatalog catalog;
-	Oid *relations;
-	char **names;
-	uint64 n;
-
-	Assert(rp_worker_is(RP_WORKER_APPLY) && !IsTransactionOrTransactionBlock());
-	if (!any || (older_rows_may_arrive && !RP_NOT_NULL_IS_CONSTRAINT) ||
-		rp_monotonic_us() < *next_us)
-		return;
-	*next_us = rp_monotonic_us() + UPKEEP_INTERVAL_US;
-	StartTransactionCommand();
-	rp_catalog_open(&catalog);
-	/* the column may have another name by now, and a user can choose the name of a stand-in */
-	n = rp_catalog_run(
-		"SELECT relation::oid, constraint_name, CASE WHEN column_name <> ''"
-		" AND starts_with(conbin, '{NULLTEST :arg {VAR') THEN coalesce(a.attname, '') ELSE '' END"
-		" FROM replp2p.relaxed_constraints"
-		" JOIN pg_catalog.pg_constraint c ON c.conrelid = relation AND c.conname = constraint_name"
-		" LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = relation AND a.attnum = c.conkey[1]"
-		" WHERE (contype = 'n' OR NOT $1) AND (contype = 'f' OR conrelid NOT IN ("
-		"  WITH RECURSIVE above AS (SELECT relation::oid AS id FROM replp2p.displaced_rows"
-		"  UNION SELECT inhparent FROM pg_inherits JOIN above ON inhrelid = id) TABLE above))",
-		SPI_OK_SELECT, &only_not_null, 1);
-	relations = MemoryContextAlloc(caller, sizeof(Oid) * (n + 1));
-	names = MemoryContextAlloc(caller, sizeof(char *) * 2 * (n + 1));
-	for (uint64 i = 0; i < n; i++)
-	{
-		relations[i] = DatumGetObjectId(rp_column(i, 1));
-		names[2 * i] = MemoryContextStrdup(caller, NameStr(*DatumGetName(rp_column(i, 2))));
-		names[2 * i + 1] = MemoryContextStrdup(caller, NameStr(*DatumGetName(rp_column(i, 3))));
-	}
-	rp_catalog_close(&catalog);
-	any = n > 0 || older_rows_may_arrive || rp_catalog_has_row("displaced_rows");
-	CommitTransactionCommand();
-	MemoryContextSwitchTo(caller);
-	for (uint64 i = 0; i < n; i++)
-		restore(relations[i], names[2 * i], names[2 * i + 1]);
-}
-
-/* Lock a table for ALTER TABLE. ERROR if a client has locked it. */
-static void
-table_lock(Oid relation)
-{
-	if (rp_old_blockers_remain(RP_TASK_CONSTRAINT, relation) ||
-		!ConditionalLockRelationOid(relation, AccessExclusiveLock))
-		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-				errmsg("could not lock table %s", rp_pinned_name(relation)));
-}
-
-/*
- * Run ALTER TABLE as the table's owner, since validating a constraint runs the owner's code. Gives
- * up soon if a client has locked the table. `referenced` is another table that the command reads,
- * or InvalidOid.
- */
-static void
-alter(Oid relation, const char *change, Oid referenced)
-{
-	char *table = rp_pinned_name(relation);
-	Relation rel;
-	RpOwner before;
-
-	table_lock(relation);
-	rel = table_open(relation, NoLock);
-	rp_owner_begin_statement(rel->rd_rel->relowner, &before);
-	table_close(rel, NoLock);
-	/* a foreign key also needs a lock on the other table */
-	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
-							 GUC_ACTION_SAVE, true, 0, false);
-	PG_TRY();
-	{
-		rp_sql_command_run(psprintf("ALTER TABLE %s %s", table, change));
-	}
-	PG_CATCH();
-	{
-		MemoryContextSwitchTo(TopTransactionContext);
-		(void) rp_old_blockers_note(RP_TASK_CONSTRAINT, relation, NULL);
-		PG_RE_THROW();
-	}
-	PG_END_TRY();
-	rp_owner_end(&before);
-}
-
-static void
-not_null_restore(Oid relation, const char *constraint, const char *column)
-{
-	CommandId before = GetCurrentCommandId(false);
-
-	alter(relation,
-		  psprintf("ALTER %s SET NOT NULL, DROP CONSTRAINT %s", quote_identifier(column),
-				   quote_identifier(constraint)),
-		  InvalidOid);
-	rp_proofs_check_not_null(find_all_inheritors(relation, NoLock, NULL), before);
-}
-
-/*
- * Try to validate one constraint. Rows that violate it, or a lock of a client, leave it as it is.
- */
-static void
-restore(Oid relation, const char *constraint, const char *column)
-{
-	MemoryContext caller = CurrentMemoryContext;
-
-	PG_TRY();
-	{
-		RpArg args[] = {rp_arg_oid(relation), rp_arg_name(constraint)};
-		const FormData_pg_constraint *row;
-
-		SetCurrentStatementStartTimestamp();
-		StartTransactionCommand();
-		PushActiveSnapshot(GetTransactionSnapshot());
-		pgstat_report_activity(STATE_RUNNING, /* for health() */
-							   psprintf("ALTER TABLE %s VALIDATE CONSTRAINT %s",
-										get_rel_name(relation), quote_identifier(constraint)));
-		row = rp_constraint_find(relation, constraint);
-		/* a later command can have made it NOT ENFORCED */
-		if (row != NULL && rp_constraint_is_enforced(row))
-			alter(relation, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)),
-				  row->confrelid);
-		if (column[0] != '\0')
-			not_null_restore(relation, constraint, column);
-		(void) rp_catalog_execute("DELETE FROM replp2p.relaxed_constraints"
-								  " WHERE relation = $1 AND constraint_name = $2",
-								  SPI_OK_DELETE, args, lengthof(args));
-		PopActiveSnapshot();
-		CommitTransactionCommand();
-	}
-	PG_CATCH();
-	{
-		if (ProcDiePending)
-			PG_RE_THROW();
-		MemoryContextSwitchTo(caller);
-		FlushErrorState();
-		AbortOutOfAnyTransaction();
-	}
-	PG_END_TRY();
-	pgstat_report_activity(STATE_IDLE, "");
-	MemoryContextSwitchTo(caller);
 }

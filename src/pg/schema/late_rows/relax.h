@@ -52,10 +52,4 @@ void rp_relax_end(const Node *statement, const RpTouched *touched);
 bool rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 					  const P2pVector *deps);
 
-/*
- * Try to validate the relaxed constraints. If older_rows_may_arrive is true, that concerns only NOT
- * NULL constraints. The apply worker calls this between transactions.
- */
-void rp_relax_upkeep(bool older_rows_may_arrive);
-
 #endif /* RP_SCHEMA_LATE_ROWS_RELAX_H */
