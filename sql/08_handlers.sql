@@ -48,7 +48,7 @@ CREATE VIEW shop.handlers AS
 SELECT * FROM shop.handlers;
 
 -- the handler
-SELECT replp2p.set_conflict_handler('shop.item', 'last_writer_wins');
+SELECT replp2p.set_conflict_handler('shop.item', 'by_statement');
 SELECT replp2p.set_conflict_handler('shop.item', 'vector_clock');
 SELECT * FROM shop.handlers;
 SELECT replp2p.set_conflict_handler('shop.item', 'vector_clock');
@@ -107,12 +107,12 @@ ALTER TABLE shop.item REPLICA IDENTITY FULL;
 
 -- what is rolled back never was
 BEGIN;
-SELECT replp2p.set_conflict_handler('shop.item', 'last_writer_wins');
+SELECT replp2p.set_conflict_handler('shop.item', 'by_statement');
 SELECT handler FROM shop.handlers;
 ROLLBACK;
 SELECT handler FROM shop.handlers;
 BEGIN READ ONLY;
-SELECT replp2p.set_conflict_handler('shop.item', 'last_writer_wins');
+SELECT replp2p.set_conflict_handler('shop.item', 'by_statement');
 ROLLBACK;
 
 -- the changes as they travel

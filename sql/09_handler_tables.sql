@@ -20,7 +20,7 @@ SELECT replp2p.set_conflict_handler('shop.parted', 'vector_clock');
 SELECT replp2p.set_conflict_handler(relid, 'vector_clock') FROM pg_partition_tree('shop.parted') WHERE isleaf;
 SELECT relation, handler FROM replp2p.tables WHERE relation::text ~ 'parted' ORDER BY relation::text;
 SELECT replp2p.exclude_table('shop.parted_1');
-SELECT replp2p.set_conflict_handler('shop.parted_1', 'last_writer_wins');
+SELECT replp2p.set_conflict_handler('shop.parted_1', 'by_statement');
 
 -- whose it is
 CREATE ROLE regress_replp2p_owner;
@@ -30,7 +30,7 @@ GRANT EXECUTE ON FUNCTION replp2p.set_conflict_handler(regclass, text, regproced
 	replp2p.set_column_merge(regclass, name, text) TO regress_replp2p_owner, regress_replp2p_other;
 ALTER TABLE shop.item OWNER TO regress_replp2p_owner;
 SET ROLE regress_replp2p_other;
-SELECT replp2p.set_conflict_handler('shop.item', 'last_writer_wins');
+SELECT replp2p.set_conflict_handler('shop.item', 'by_statement');
 SELECT replp2p.set_column_merge('shop.item', 'left_over', 'none');
 RESET ROLE;
 CREATE FUNCTION shop.stranger(older shop.item, newer shop.item, replp2p.conflict) RETURNS shop.item
@@ -41,7 +41,7 @@ REVOKE EXECUTE ON FUNCTION shop.hidden FROM PUBLIC;
 SET ROLE regress_replp2p_owner;
 SELECT replp2p.set_conflict_handler('shop.item', 'custom', 'shop.stranger(shop.item, shop.item, replp2p.conflict)');
 SELECT replp2p.set_conflict_handler('shop.item', 'custom', 'shop.hidden(shop.item, shop.item, replp2p.conflict)');
-SELECT replp2p.set_conflict_handler('shop.item', 'last_writer_wins');
+SELECT replp2p.set_conflict_handler('shop.item', 'by_statement');
 SELECT replp2p.set_column_merge('shop.item', 'left_over', 'none');
 RESET ROLE;
 SELECT * FROM shop.handlers;
@@ -63,7 +63,7 @@ SELECT replp2p.create_group('one', own_dsn()) IS NOT NULL AS id;
 SELECT replp2p.wait_for_ready();
 SELECT replp2p.set_conflict_handler('shop.item', 'vector_clock');
 SELECT replp2p.set_column_merge('shop.item', 'price', 'min');
-SELECT relation, handler, merges FROM replp2p.tables WHERE handler <> 'last_writer_wins';
+SELECT relation, handler, merges FROM replp2p.tables WHERE handler <> 'by_statement';
 SET client_min_messages = warning;
 SELECT replp2p.leave_group(force => true);
 CALL look_until('SELECT count(*) = 0 FROM replp2p.local_node');

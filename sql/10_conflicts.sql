@@ -128,6 +128,12 @@ SET ROLE regress_replp2p_user;
 SELECT replp2p.revert_conflict(:id);
 RESET ROLE;
 
+-- any role can pass any bytes: a row, one that is absent, a wrong type, a wrong value, and a missing end
+SELECT replp2p.unpack_row('\x0101761762040000002a', number) FROM generate_series(-1, 1) number;
+SELECT replp2p.unpack_row('\x0101761862040000002a', 0);
+SELECT replp2p.unpack_row('\x010176176202002a', 0);
+SELECT replp2p.unpack_row('\x01017617', 0);
+
 SET client_min_messages = warning;
 DROP SCHEMA regress_shop CASCADE;
 DROP EXTENSION replp2p;

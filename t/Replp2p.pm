@@ -308,6 +308,16 @@ sub ddl_alone
 	return $self->sql($name, "SET replp2p.replicate_ddl = off;\n$sql");
 }
 
+# Give tables the handler last_writer_wins, and wait until apply needs no key sets for that change.
+sub last_writer_wins
+{
+	my ($self, @tables) = @_;
+
+	$self->sql(($self->names)[0], "SELECT replp2p.set_conflict_handler('$_', 'last_writer_wins')") foreach @tables;
+	$self->sync;
+	$self->eventually($_, 'SELECT bool_and(settled) FROM replp2p.table_handlers') or die foreach $self->names;
+}
+
 # Run pairs of a node and its SQL, so that none of them has seen another one. Do not wait for apply.
 # Only one of them may change the schema.
 sub write_at_once
@@ -757,10 +767,17 @@ sub _say
 sub findings
 {
 	my ($self, $name, $check) = @_;
-	my $found = $self->sql($name, <<"SQL");
-SELECT coalesce(string_agg(detail, '; ') FILTER (WHERE status <> 'OK'), ''), count(*) FROM replp2p.health() WHERE check_name = '$check' AND heard IS NULL
+	my $query = <<"SQL";
+SELECT coalesce(string_agg(detail, '; ') FILTER (WHERE check_name = '$check' AND status <> 'OK'), ''),
+	count(*) FILTER (WHERE check_name = '$check'), count(*) FROM replp2p.health() WHERE heard IS NULL
 SQL
-	my ($details, $rows) = $found =~ /^(.*)\|(\d+)$/s;
+	my ($details, $rows, $all_rows);
+
+	# until its workers have started, a node has only the check "ready"
+	$self->wait_until(sub {
+		($details, $rows, $all_rows) = $self->sql($name, $query) =~ /^(.*)\|(\d+)\|(\d+)$/s;
+		return $rows > 0 || $all_rows > 1;
+	});
 	die "health() has no check \"$check\"" unless $rows;
 	return $details;
 }

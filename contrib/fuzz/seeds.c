@@ -152,7 +152,7 @@ make_body(uint8_t *out, size_t capacity, const P2pVector *deps)
 	p2p_body_put_commit(&w);
 	begin.seq++;
 	p2p_body_put_begin(&w, &begin, deps, &later);
-	p2p_body_put_update(&w, 0, false);
+	p2p_body_put_shaped(&w, 0, false, (const uint8_t[]) {0x02, 0x01}, 2);
 	p2p_body_put_value(&w, &id);
 	p2p_body_put_value(&w, &null);
 	p2p_body_put_delete(&w, 0);

@@ -14,6 +14,9 @@
 #   make locks-plants          does that notice if one of their rules is broken?
 #   make parallel              parallel apply with four workers; SEEDS= and PLANT= as above
 #   make parallel-plants       does that find each of its planted bugs?
+#   make integrity             foreign keys on every node; SEED=, SEEDS= and PLANT= as above
+#   make integrity-short       the same with 1,000 seeds, in a build that compiles quickly
+#   make integrity-plants      does that find each of its planted bugs?
 #   make feed                  the rounds of a feed, and the handover of its node, with their planted bugs
 #   make gossip                failure detection and gossip; NODES=, LOSS=, SEED= and HOURS= change the groups
 #   make gossip-bytes          the bytes of gossip, as a table for contrib/bench/SCALE.md
@@ -142,6 +145,16 @@ $(BUILD)/parallel: $(wildcard parallel/*.[ch] $(CORE)/*.h) random.c \
 		$(patsubst %,$(CORE)/p2p_%.c,resolve stamp vector buf types) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=3 $(filter %.c,$^) -o $@
 
+INTEGRITY := $(wildcard integrity/*.[ch] $(CORE)/*.h) random.c model/model.c model/model.h \
+	$(patsubst %,$(CORE)/p2p_%.c,statements keyset resolve stamp vector buf types)
+
+$(BUILD)/integrity: $(INTEGRITY) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -flto -I. -Imodel $(filter %.c,$^) -o $@
+
+# for few seeds, optimizing takes longer than the run
+$(BUILD)/integrity_short: $(INTEGRITY) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -O0 -g0 -I. -Imodel $(filter %.c,$^) -o $@
+
 $(BUILD)/feed_rounds: feed/rounds.c random.c model/model.c $(wildcard $(CORE)/*.h) \
 		$(patsubst %,$(CORE)/p2p_%.c,feed buf types) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -I. -Imodel $(filter %.c,$^) -o $@
@@ -235,6 +248,15 @@ parallel: $(BUILD)/parallel
 parallel-plants: $(BUILD)/parallel
 	@$(BUILD)/parallel plants
 
+integrity: $(BUILD)/integrity
+	@$(BUILD)/integrity $(or $(SEED),$(subst .., ,$(SEEDS))) $(PLANT)
+
+integrity-short: $(BUILD)/integrity_short
+	@$(BUILD)/integrity_short 1 1000
+
+integrity-plants: $(BUILD)/integrity
+	@$(BUILD)/integrity plants
+
 feed: $(BUILD)/feed_rounds $(BUILD)/feed_handover
 	@for model in $^; do $$model && $$model plants || exit 1; done
 
@@ -254,4 +276,4 @@ clean:
 -include $(wildcard $(BUILD)/*/*.d)
 
 .SECONDARY:
-.PHONY: all feed locks locks-plants parallel parallel-plants terms terms-plants turn turn-search turn-plants sim plants exhaustive exhaustive-plants gossip gossip-bytes gossip-plants clean
+.PHONY: all feed integrity integrity-short integrity-plants locks locks-plants parallel parallel-plants terms terms-plants turn turn-search turn-plants sim plants exhaustive exhaustive-plants gossip gossip-bytes gossip-plants clean

@@ -23,7 +23,8 @@ use Torture::Leader::Client;
 use Torture::Leader::Group;
 use Torture::Nemesis;
 
-my @WORKLOADS = qw(Inserts Bank Storm Edits Appends Moves TableLocks AdvisoryLocks Placed Prices Deploys Rewrites);
+my @WORKLOADS = qw(Inserts Bank Storm Edits Appends Moves Pairs TableLocks AdvisoryLocks Placed Prices Deploys Rewrites
+	ForeignKeys);
 my @NEMESES = qw(Kill Pause Crash Power Partition Thin Clock Disk Damage Locks Restore Clone Address Loss Holder
 	Evict Force Calm);
 my @LEADER_WORKLOADS = qw(Transfers Lists Claims Migrations);

@@ -14,7 +14,7 @@ typedef struct Options
 	const char *token_file, *tls_cert, *tls_key, *conflicts_as;
 	const char *argument;
 	const char *setting, *value; /* of "config set", or without a value, of "config reset" */
-	const char *exec;
+	const char *exec, *save_displaced;
 	int interval_s;
 	int count; /* 0: no limit */
 	int limit;

@@ -66,6 +66,10 @@ const char conflicts_sql[] = {
 #embed "queries/conflicts.sql" suffix(, 0)
 };
 
+const char lost_work_sql[] = {
+#embed "queries/lost_work.sql" suffix(, 0)
+};
+
 const char console_html[] = {
 #embed "console/console.html" suffix(, 0)
 };

@@ -20,6 +20,7 @@ extern const char status_sql[];
 extern const char feeds_sql[];
 extern const char metrics_sql[];
 extern const char conflicts_sql[];
+extern const char lost_work_sql[];
 
 extern const char console_html[];
 extern const char console_css[];

@@ -9,6 +9,7 @@
 #include "commands.h"
 #include "files.h"
 #include "hints.h"
+#include "lost_work.h"
 #include "output.h"
 #include "session.h"
 
@@ -16,11 +17,14 @@
 
 #define HEALTH_TIMEOUT_S 10
 
+/* Without --all, check shows so many findings. */
+#define WORST_FINDINGS 10
+
 /* The last row of queries/check.sql, and the only one with commands. */
 #define PUBLICATIONS_FINDING \
 	"UNION ALL SELECT 'publications', 'Publications FOR ALL TABLES', names," \
 	" 'They would include the tables of replp2p, which stops their subscribers.'," \
-	" '" RP_PUBLICATIONS_HINT "', commands FROM (" RP_PUBLICATIONS_SQL ") p"
+	" '" RP_PUBLICATIONS_HINT "', commands, 0, names, NULL FROM (" RP_PUBLICATIONS_SQL ") p"
 
 #define VERIFY_PROGRESS \
 	"SELECT format('%s: %s rows compared', relation, rows_compared)," \
@@ -81,11 +85,64 @@ node_open(void)
 	return node;
 }
 
+/* Return a query if this session can run it, or else another one that has no rows. */
+static const char *
+query_or_empty(Session *session, const char *query, const char *empty_columns)
+{
+	return query != NULL && PQresultStatus(sql_try(session, psprintf("%s LIMIT 0", query),
+												   NO_ARGS)) == PGRES_TUPLES_OK
+			   ? query
+			   : psprintf("SELECT %s WHERE false", empty_columns);
+}
+
+static const char *
+check_query(Session *session)
+{
+	const char *statements =
+		sql_value(session,
+				  "SELECT format('SELECT query FROM %s.pg_stat_statements WHERE dbid = %s',"
+				  " extnamespace::regnamespace, d.oid) FROM pg_extension, pg_database d"
+				  " WHERE extname = 'pg_stat_statements' AND datname = current_database()",
+				  NO_ARGS);
+	const char *merged = "SELECT relation::oid, jsonb_object_keys(merges) FROM replp2p.tables";
+
+	return psprintf("WITH statements (query) AS (%s), merged AS (%s), shown AS (SELECT %d)\n%s%s"
+					" ORDER BY rank",
+					query_or_empty(session, statements, "''"),
+					query_or_empty(session, extension_exists(session) ? merged : NULL,
+								   "0::oid, ''"),
+					options.all || options.json ? PG_INT32_MAX : WORST_FINDINGS, check_sql,
+					PUBLICATIONS_FINDING);
+}
+
+static void
+checks_print(Session *session, const char *findings)
+{
+	const PGresult *rows = sql_rows(
+		session,
+		"SELECT format('%s (%s)', title, cardinality(objects)), concat(array_to_string(shown, ', "
+		"'),"
+		" ', and ' || nullif(cardinality(objects) - cardinality(shown), 0) || ' more', E'\\n', "
+		"detail),"
+		" hint, remedies FROM json_to_recordset($1) r (title text, objects text[], shown text[],"
+		" detail text, hint text, remedies text) WHERE shown IS NOT NULL",
+		ARGS(findings));
+	const char *hidden =
+		sql_value(session,
+				  "SELECT nullif(sum(cardinality(objects) - coalesce(cardinality(shown), 0)), 0)"
+				  " FROM json_to_recordset($1) r (objects text[], shown text[])",
+				  ARGS(findings));
+
+	findings_print(rows);
+	if (hidden != NULL)
+		printf("\nThese are the worst findings. --all also shows %s further objects.\n", hidden);
+}
+
 int
 command_check(void)
 {
 	Session *session = session_open(options.dbname);
-	const char *findings = json_fetch(session, psprintf("%s%s", check_sql, PUBLICATIONS_FINDING));
+	const char *findings = json_fetch(session, check_query(session));
 	const char *commands =
 		sql_value(session, "SELECT max(r ->> 'commands') FROM json_array_elements($1) r",
 				  ARGS(findings));
@@ -95,11 +152,7 @@ command_check(void)
 	else if (is_empty(findings))
 		puts("Nothing in this schema needs special care.");
 	else
-		findings_print(json_select(
-			session, findings,
-			"format('%s (%s)', r ->> 'title', json_array_length(r -> 'objects')),"
-			" (SELECT string_agg(name, ', ') FROM json_array_elements_text(r -> 'objects') name)"
-			" || E'\\n' || (r ->> 'detail'), r ->> 'hint'"));
+		checks_print(session, findings);
 	if (commands != NULL && !options.json)
 		printf("\n%s\n", text_clean(commands));
 	return commands != NULL ? EXIT_ACTION : EXIT_SUCCESS;
@@ -160,8 +213,12 @@ command_conflicts(void)
 							options.limit));
 
 	if (options.json)
+	{
 		puts(conflicts);
-	else if (is_empty(conflicts))
+		return EXIT_SUCCESS;
+	}
+	lost_work_print(node, table_literal(node));
+	if (is_empty(conflicts))
 		puts("There are no conflicts in the tables that you may read.");
 	else
 		table_print(

@@ -31,7 +31,7 @@ typedef struct Command
 #define SHORT_OPTIONS "d:h:p:U:wWt:nyf"
 
 static const Command commands[] = {
-	{"check", command_check, "nJ", "", "show what in a database needs care with several writers"},
+	{"check", command_check, "nJA", "", "show what in a database needs care with several writers"},
 	{"init", command_init, "NPnJ", "N", "make a database the first node of a new group"},
 	{"add", command_add, "NVPHRCynJ", "NV", "make a database a node of an existing group"},
 	{"status", command_status, "nJ", "", "show all nodes of the group"},
@@ -41,7 +41,7 @@ static const Command commands[] = {
 	{"serve", command_serve, "LTSYZI", "", "serve the console, metrics and readiness over HTTP"},
 	{"verify", command_verify, "tnJ", "", "compare the tables and the schema of all nodes"},
 	{"repair", command_repair, "tFynJ", "t", "give a table here the rows of another node"},
-	{"conflicts", command_conflicts, "tMnJ", "", "show the latest conflicts of this node"},
+	{"conflicts", command_conflicts, "tMnJ", "", "show lost work, and the latest conflicts"},
 	{"leader", command_leader, "OnJ", "", "show, set or move the node that accepts all writes",
 	 "[NAME]"},
 	{"config", command_config, "nJ", "", "show the settings of all nodes, or change one on all",
@@ -54,8 +54,8 @@ static const Command commands[] = {
 	 "change the password for peers on all nodes"},
 	{"rejoin", command_rejoin, "VPHDynJ", "", "let a node that has lost its state join again"},
 	{"upgrade", command_upgrade, "VPynJ", "", "take a node through pg_upgrade", "prepare|finish"},
-	{"remove", command_remove, "NEXynJ", "", "remove a node from its group"},
-	{"uninstall", command_uninstall, "AynJ", "", "remove replp2p from this node, or from all"},
+	{"remove", command_remove, "NEXGynJ", "", "remove a node from its group"},
+	{"uninstall", command_uninstall, "AGynJ", "", "remove replp2p from this node, or from all"},
 };
 
 typedef struct Option
@@ -94,8 +94,10 @@ static const Option all_options[] = {
 	{'K', "count", "NUMBER", "exit after so many updates", .number = &options.count},
 	{'E', "evict", NULL, "evict the node even if it is running", .flag = &options.evict},
 	{'X', "force", NULL, "do not wait for other nodes", .flag = &options.force},
-	{'A', "all", NULL, "dissolve the whole group", .flag = &options.all},
+	{'A', "all", NULL, "show all findings; or dissolve the whole group", .flag = &options.all},
 	{'D', "discard", NULL, "discard the writes that only this node has", .flag = &options.discard},
+	{'G', "save-displaced", "FILE", "first write the displaced rows to this new file",
+	 &options.save_displaced},
 	{'O', "off", NULL, "let all nodes accept writes again", .flag = &options.off},
 	{'y', "yes", NULL, "do not ask for confirmation", .flag = &options.yes},
 	{'n', "dry-run", NULL, "print the SQL, and change nothing", .flag = &options.dry_run},

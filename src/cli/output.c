@@ -150,6 +150,8 @@ findings_print(const PGresult *rows)
 		paragraph_print("", PQgetvalue(rows, i, 0));
 		paragraph_print("  ", PQgetvalue(rows, i, 1));
 		paragraph_print("  Hint: ", PQgetvalue(rows, i, 2));
+		if (PQnfields(rows) > 3 && !PQgetisnull(rows, i, 3))
+			printf("\n%s\n", text_clean(PQgetvalue(rows, i, 3)));
 	}
 }
 

@@ -22,7 +22,7 @@ char *text_clean(const char *text);
 /* Print rows as a table that fits the terminal, or 80 columns. expanded: one line for each value.
  */
 void table_print(const PGresult *rows, bool expanded);
-/* Print rows of (title, detail, hint) as paragraphs. */
+/* Print rows of (title, detail, hint) as paragraphs. A fourth column has commands to paste. */
 void findings_print(const PGresult *rows);
 
 /* Show what is being done. fraction is from 0 to 1, or negative if it is not known. */

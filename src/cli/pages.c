@@ -170,8 +170,9 @@ page_metrics(void)
 	return (Page) {MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8", body};
 }
 
-Page
-page_conflicts(void)
+/* Return the result of a query that shows values of rows. */
+static Page
+page_with_rows(const char *sql)
 {
 	PGresult *result;
 	Page page;
@@ -179,13 +180,25 @@ page_conflicts(void)
 	if (options.conflicts_as == NULL)
 		return page_text(MHD_HTTP_NOT_FOUND,
 						 "to list them with their rows, run replp2p serve with --conflicts-as");
-	result = shared_query(&for_conflicts, conflicts_sql, NO_ARGS);
+	result = shared_query(&for_conflicts, sql, NO_ARGS);
 	if (PQntuples(result) > 0)
 		page = (Page) {MHD_HTTP_OK, JSON, pg_strdup(PQgetvalue(result, 0, 0))};
 	else
 		page = page_text(MHD_HTTP_SERVICE_UNAVAILABLE, result_message(result));
 	PQclear(result);
 	return page;
+}
+
+Page
+page_conflicts(void)
+{
+	return page_with_rows(conflicts_sql);
+}
+
+Page
+page_lost_work(void)
+{
+	return page_with_rows(lost_work_sql);
 }
 
 Page

@@ -40,6 +40,8 @@ Page page_leader(void);
 Page page_metrics(void);
 /* Return the latest conflicts of the node that the role of --conflicts-as may see. */
 Page page_conflicts(void);
+/* Likewise for the lost work. */
+Page page_lost_work(void);
 /* Return the last summary of the group. */
 Page page_status(void);
 /* Return the points of the last summaries, the oldest first. */

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "commands.h"
+#include "lost_work.h"
 #include "output.h"
 #include "remove.h"
 
@@ -102,6 +103,7 @@ node_leave(Session *node)
 		fail("Connect to another member, and name this one with --name.",
 			 "a node cannot evict itself");
 	follower_require(node, name);
+	displaced_announce(node);
 	if (is_inactive)
 		confirmation_require(
 			psprintf("Node \"%s\" is not active (%s), so it sends nothing more. Remove it?", name,
@@ -111,6 +113,7 @@ node_leave(Session *node)
 			psprintf("The group will lack the writes that only node \"%s\" has. Remove it?", name));
 	else if (phase != NULL && options.name == NULL && isatty(STDIN_FILENO))
 		confirmation_require(psprintf("Remove node \"%s\" from its group?", name));
+	displaced_save(node);
 	leave_run(node, is_inactive || options.force);
 	read_only_print(node);
 	return outcome_print(node, name, "removed");
@@ -202,6 +205,7 @@ member_remove(Session *node, const char *id, const char *dsn)
 	confirmation_require(
 		psprintf("The group will lack the writes that only node \"%s\" has. Evict it?",
 				 options.name));
+	displaced_save(node);
 	member_evict(node, id);
 	return outcome_print(node, options.name, "evicted");
 }

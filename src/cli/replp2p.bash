@@ -10,7 +10,7 @@ _replp2p()
 		words='peer read_only relay'
 	elif [ "$previous" = --copy ]; then
 		words='everything differences'
-	elif [[ $previous == --token-file || $previous == --tls-* ]]; then
+	elif [[ $previous == --token-file || $previous == --tls-* || $previous == --save-displaced ]]; then
 		compopt -o default
 	elif [[ $word == -* ]]; then
 		words="--help $("$1" "${COMP_WORDS[1]}" --help | sed -n 's/^  ... \(--[a-z-]*\).*/\1/p')"

@@ -79,6 +79,8 @@ page_find(struct MHD_Connection *client, const char *method, const char *path)
 		return page_metrics();
 	if (strcmp(path, "/conflicts") == 0)
 		return page_conflicts();
+	if (strcmp(path, "/lost-work") == 0)
+		return page_lost_work();
 	if (strcmp(path, "/status") == 0)
 		return page_status();
 	if (strcmp(path, "/history") == 0)

@@ -10,6 +10,7 @@
 
 #include "commands.h"
 #include "leader.h"
+#include "lost_work.h"
 #include "output.h"
 #include "remove.h"
 #include "settings.h"
@@ -224,6 +225,7 @@ plan_confirm(Session *node, const Member *members, bool runs)
 	pg_log_info("replp2p will be removed from %s", session_place(node));
 	members_print(members);
 	placements_print(node, has_contact);
+	displaced_announce(node);
 	if (!options.all && !has_contact && members->name != NULL)
 		pg_log_warning("this database has no contact with its group: each can lack writes of the "
 					   "other");
@@ -444,6 +446,7 @@ command_uninstall(void)
 	if (extension_exists(node))
 		plan_confirm(node, members, runs);
 
+	displaced_save(node);
 	positions_collect(node, members, runs);
 	if (departs)
 		node_depart(node, name, members);

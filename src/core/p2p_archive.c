@@ -16,6 +16,7 @@ typedef struct Staying
 
 static bool is_replaced(const P2pKeyVersion *version, const Staying *later,
 						const P2pArchiveRule *rule);
+static bool is_deleted(const P2pKeyVersion *insert, const Staying *later);
 static bool restart_is_replaced(const P2pKeyVersion *version, const Staying *later,
 								const P2pArchiveRule *rule, int counter);
 static bool columns_are_replaced(const P2pKeyVersion *version, const Staying *later,
@@ -53,11 +54,28 @@ is_replaced(const P2pKeyVersion *version, const Staying *later, const P2pArchive
 	{
 		const P2pKeyVersion *other = successor(version, later, i);
 
-		replaced = other != NULL && (other->op == P2P_OP_DELETE) == (version->op == P2P_OP_DELETE);
+		replaced = other != NULL &&
+				   (other->op == P2P_OP_DELETE) == (version->op == P2P_OP_DELETE) &&
+				   (version->has_shape || !other->has_shape);
 	}
+	if (version->op == P2P_OP_INSERT)
+		replaced = replaced && is_deleted(version, later);
 	for (uint32_t c = 0; c < rule->ncounters && replaced; c++)
 		replaced = restart_is_replaced(version, later, rule, rule->counters[c]);
 	return replaced && columns_are_replaced(version, later, rule->changed_by);
+}
+
+static bool
+is_deleted(const P2pKeyVersion *insert, const Staying *later)
+{
+	for (uint32_t i = 0; i < later->count; i++)
+	{
+		const P2pKeyVersion *other = successor(insert, later, i);
+
+		if (other != NULL && other->op == P2P_OP_DELETE)
+			return true;
+	}
+	return false;
 }
 
 static bool

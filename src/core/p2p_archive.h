@@ -9,13 +9,16 @@
  * A version stays in the set if it is the last one of its origin that
  *
  *	  - is a delete, or is none,
+ *	  - is none and has no shape,
  *	  - restarts a certain counter, or
  *	  - has changed a certain column.
  *
+ * An insert stays until its origin deletes the key.
+ *
  * A later version of an origin covers the earlier ones, and is greater, whatever the handler epochs
- * are. So the siblings, the greatest delete and each counter's restart are in the set, and the
- * functions of p2p_keyset.h have the same results as with all versions. Only two things need the
- * archives: the sum of the deltas above a new restart, and p2p_archive_recall().
+ * are. So the siblings, the decider, the greatest delete and each counter's restart are in the set,
+ * and the functions of p2p_keyset.h have the same results as with all versions. Only two things
+ * need the archives: the sum of the deltas above a new restart, and p2p_archive_recall().
  *
  * A version may be in both the set and an archive, because a log can be read twice. Then the one in
  * the set counts.

@@ -46,6 +46,8 @@ typedef struct Matching
 	Chain chains[P2P_BAG_MAX_ORIGINS];
 } Matching;
 
+static void matching_begin(Matching *m, const P2pBagChange *changes, uint32_t n, uint32_t *scratch);
+static uint32_t rows_take(Matching *m, uint32_t change);
 static void chains_make(Matching *m, uint32_t n);
 static bool row_take(Matching *m, uint32_t change);
 static uint32_t search_extend(Matching *m, uint32_t change, uint32_t via);
@@ -61,6 +63,19 @@ p2p_bag_note(P2pBagChange *change, bool is_insert)
 		change->added--; /* take its own row, which the fewest other deletes can reach */
 	else
 		change->removed++;
+}
+
+/* A void insert counts as a delete at the end of its transaction. */
+P2pBagChange
+p2p_bag_without(P2pBagChange change, uint32_t void_inserts, uint32_t void_deletes)
+{
+	uint32_t own = void_inserts < change.added ? void_inserts : change.added;
+
+	change.added -= own;
+	change.removed += void_inserts - own;
+	/* there can be more if a schema change has made different rows equal */
+	change.removed -= void_deletes < change.removed ? void_deletes : change.removed;
+	return change;
 }
 
 size_t
@@ -79,18 +94,49 @@ p2p_bag_survivors(const P2pBagChange *changes, uint32_t n, uint32_t *scratch)
 	Matching m;
 	uint32_t left;
 
-	m.changes = changes;
-	m.rows_before = scratch;
-	chains_make(&m, n);
+	matching_begin(&m, changes, n, scratch);
 	left = m.rows_before[n];
-	m.taker = scratch + n + 1;
-	m.via = m.taker + left;
 	for (uint32_t i = 0; i < n; i++)
-	{
-		for (uint32_t k = 0; k < changes[i].removed && row_take(&m, i); k++)
-			left--;
-	}
+		left -= rows_take(&m, i);
 	return left;
+}
+
+/* A search that fails has visited exactly the rows whose takers could give way to it. */
+void
+p2p_bag_rivals(const P2pBagChange *changes, uint32_t n, uint32_t *scratch, bool *is_rival)
+{
+	Matching m;
+
+	matching_begin(&m, changes, n, scratch);
+	for (uint32_t i = 0; i < n; i++)
+		is_rival[i] = rows_take(&m, i) < changes[i].removed;
+	for (const Chain *chain = m.chains; chain < m.chains + m.nchains; chain++)
+	{
+		assert(chain->hopeless <= chain->taken);
+		for (uint32_t row = m.rows_before[chain->first]; row < chain->hopeless; row++)
+			is_rival[m.taker[row]] = true;
+	}
+}
+
+static void
+matching_begin(Matching *m, const P2pBagChange *changes, uint32_t n, uint32_t *scratch)
+{
+	m->changes = changes;
+	m->rows_before = scratch;
+	chains_make(m, n);
+	m->taker = scratch + n + 1;
+	m->via = m->taker + m->rows_before[n];
+}
+
+/* Match as many deletes of a change as possible, and return their number. */
+static uint32_t
+rows_take(Matching *m, uint32_t change)
+{
+	uint32_t taken = 0;
+
+	while (taken < m->changes[change].removed && row_take(m, change))
+		taken++;
+	return taken;
 }
 
 /* Number the rows, and find the changes of each origin. */

@@ -98,8 +98,7 @@ p2p_body_put_begin(P2pWriter *w, const P2pBegin *begin, const P2pVector *previou
 void
 p2p_body_put_insert(P2pWriter *w, uint32_t relno)
 {
-	p2p_put_u8(w, P2P_TAG_INSERT);
-	p2p_put_varint(w, relno);
+	p2p_body_put_insert_of_kind(w, relno, P2P_INSERT_FAILS);
 }
 
 /* Write the start of a LOAD item; its tuple follows. */
@@ -107,6 +106,14 @@ void
 p2p_body_put_load(P2pWriter *w, uint32_t relno)
 {
 	p2p_put_u8(w, P2P_LOAD_BYTE);
+	p2p_put_varint(w, relno);
+}
+
+/* Write the start of an INSERT, OFFER or UPSERT item; its tuple follows. */
+void
+p2p_body_put_insert_of_kind(P2pWriter *w, uint32_t relno, P2pInsertKind kind)
+{
+	p2p_put_u8(w, kind == P2P_INSERT_FAILS ? (uint8_t) P2P_TAG_INSERT : (uint8_t) kind);
 	p2p_put_varint(w, relno);
 }
 
@@ -130,7 +137,16 @@ p2p_body_put_update(P2pWriter *w, uint32_t relno, bool has_old)
 {
 	p2p_put_u8(w, P2P_TAG_UPDATE);
 	p2p_put_varint(w, relno);
-	p2p_put_u8(w, has_old);
+	p2p_put_u8(w, has_old ? P2P_UPDATE_HAS_OLD : 0);
+}
+
+void
+p2p_body_put_shaped(P2pWriter *w, uint32_t relno, bool has_old, const uint8_t *shape, size_t size)
+{
+	p2p_put_u8(w, P2P_TAG_UPDATE);
+	p2p_put_varint(w, relno);
+	p2p_put_u8(w, P2P_UPDATE_HAS_SHAPE | (has_old ? P2P_UPDATE_HAS_OLD : 0));
+	p2p_put_bytes(w, shape, size);
 }
 
 /* Write the start of a delete; the old tuple follows. */
@@ -404,15 +420,16 @@ static P2pStatus
 get_row_change(P2pBodyReader *r, P2pItem *item)
 {
 	P2pStatus status = get_relno(r, item);
-	uint8_t has_old = (item->tag == P2P_TAG_DELETE);
+	uint8_t flags = item->tag == P2P_TAG_DELETE ? P2P_UPDATE_HAS_OLD : 0;
 
 	if (status == P2P_OK && item->tag == P2P_TAG_UPDATE)
-	{
-		has_old = p2p_get_u8(&r->reader);
-		if (has_old > 1)
-			return P2P_CORRUPT;
-	}
-	item->has_old = (has_old == 1);
+		flags = p2p_get_u8(&r->reader);
+	if (flags > (P2P_UPDATE_HAS_OLD | P2P_UPDATE_HAS_SHAPE))
+		return P2P_CORRUPT;
+	item->has_old = (flags & P2P_UPDATE_HAS_OLD) != 0;
+	item->shape = NULL;
+	if ((flags & P2P_UPDATE_HAS_SHAPE) != 0)
+		item->shape = p2p_get_bytes(&r->reader, (size_t) 2 * p2p_shape_half(item->ncolumns));
 	if (status == P2P_OK && item->has_old)
 		status = get_tuple(&r->reader, r->old_values, item->ncolumns);
 	if (status == P2P_OK && item->tag != P2P_TAG_DELETE)
@@ -450,7 +467,10 @@ static P2pStatus
 get_item(P2pBodyReader *r, uint8_t tag, P2pItem *item)
 {
 	item->is_loaded = tag == P2P_LOAD_BYTE;
-	if (item->is_loaded)
+	item->insert_kind = tag == P2P_INSERT_GIVES_WAY || tag == P2P_INSERT_UPDATES
+							? (P2pInsertKind) tag
+							: P2P_INSERT_FAILS;
+	if (item->is_loaded || item->insert_kind != P2P_INSERT_FAILS)
 		tag = P2P_TAG_INSERT;
 	switch (tag)
 	{

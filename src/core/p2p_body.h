@@ -12,12 +12,15 @@
  *	             transaction's (the header's deps for the first of the body)
  *	INSERT   'I' varint relno, tuple
  *	LOAD     'L' varint relno, tuple: an INSERT of a row that a schema change has computed
- *	UPDATE   'U' varint relno, u8 has_old, [old tuple], tuple
+ *	UPSERT   'P' varint relno, tuple: an INSERT that would have updated an existing row
+ *	OFFER    'O' varint relno, tuple: any other INSERT with ON CONFLICT
+ *	UPDATE   'U' varint relno, u8 flags, [shape], [old tuple], tuple
  *	DELETE   'D' varint relno, tuple
  *	VALUES   'V' varint relno, tuple: the key of a row, and new values that do not change the
  *			 version of the row
  *	TRUNCATE 'T' u8 flags, varint n, n * varint relno
  *	COMMIT   'C' (absent from a part that is not final)
+ *	shape    := the columns that are set, then those that are read: each (ncolumns + 7) / 8 bytes
  *	tuple    := ncolumns * { u8 kind, [block value] }
  *	reference:= varint seq, varint change, varint column, varint size: the value of kind 'r'
  *
@@ -52,6 +55,18 @@ typedef enum P2pTag
 /* The tag of LOAD. A reader returns it as P2P_TAG_INSERT, and sets P2pItem.is_loaded. */
 #define P2P_LOAD_BYTE 'L'
 
+/* What an INSERT would have done if its key had existed. A reader returns all as P2P_TAG_INSERT. */
+typedef enum P2pInsertKind
+{
+	P2P_INSERT_FAILS = 0,
+	P2P_INSERT_GIVES_WAY = 'O', /* these two are the tags of OFFER and UPSERT */
+	P2P_INSERT_UPDATES = 'P'
+} P2pInsertKind;
+
+/* Flags of an UPDATE item. */
+#define P2P_UPDATE_HAS_OLD 0x01
+#define P2P_UPDATE_HAS_SHAPE 0x02
+
 /* The first byte of a column value in a tuple. Binary and text values and references have data. */
 typedef enum P2pValueKind
 {
@@ -66,6 +81,20 @@ typedef enum P2pValueKind
 
 /* Flag in P2pColumn.flags: the column is part of the replica identity. */
 #define P2P_COLUMN_KEY 0x01
+/*
+ * Flag of each key column: the changes follow the rule of p2p_statements.h. An update without a
+ * shape then sets and reads all columns.
+ */
+#define P2P_COLUMN_BY_STATEMENT 0x02
+/* Flag of each column of a table without a key: an update can be void (p2p_bag.h). */
+#define P2P_COLUMN_VOIDABLE 0x04
+
+/* Return the bytes of one half of a shape. Column c is the bit 1 << c % 8 of byte c / 8. */
+static inline uint32_t
+p2p_shape_half(uint32_t ncolumns)
+{
+	return (ncolumns + 7) / 8;
+}
 
 /* Flags of a TRUNCATE item. */
 #define P2P_TRUNCATE_CASCADE 0x01
@@ -165,7 +194,11 @@ void p2p_body_put_begin(P2pWriter *w, const P2pBegin *begin, const P2pVector *pr
 
 void p2p_body_put_insert(P2pWriter *w, uint32_t relno);
 void p2p_body_put_load(P2pWriter *w, uint32_t relno);
+void p2p_body_put_insert_of_kind(P2pWriter *w, uint32_t relno, P2pInsertKind kind);
 void p2p_body_put_update(P2pWriter *w, uint32_t relno, bool has_old);
+/* The same with a shape of `size` bytes. */
+void p2p_body_put_shaped(P2pWriter *w, uint32_t relno, bool has_old, const uint8_t *shape,
+						 size_t size);
 void p2p_body_put_delete(P2pWriter *w, uint32_t relno);
 void p2p_body_put_values(P2pWriter *w, uint32_t relno);
 
@@ -211,6 +244,8 @@ typedef struct P2pItem
 	uint32_t ncolumns;
 	bool has_old;   /* are reader->old_values valid? Always true for DELETE */
 	bool is_loaded; /* it was a LOAD, so it fires no trigger */
+	P2pInsertKind insert_kind;
+	const uint8_t *shape; /* of an UPDATE, in the body; NULL if it has none */
 	uint8_t truncate_flags;
 	uint32_t nrelnos; /* TRUNCATE: number of entries in reader->relnos */
 } P2pItem;

@@ -158,8 +158,17 @@ typedef enum P2pFindingCode
 	P2P_FOUND_FEED_ROWS_WAIT = 187, /* b: table; 2: keys of that partner */
 	P2P_FOUND_NO_FEED_NODE = 190,   /* a: its name */
 
-	P2P_FOUND_LOST_ROWS = 237,       /* a: table; 1: entries of the conflict history */
-	P2P_FOUND_LOCK_HELD_TWICE = 200, /* a: member; b: key; 1: PID here; 2: PID there */
+	P2P_FOUND_LOST_ROWS = 237,           /* a: table; 1: entries of the conflict history */
+	P2P_FOUND_DOUBLED_ROWS = 238,        /* a: table; 1: updates */
+	P2P_FOUND_LOST_INSERTS = 239,        /* a: table; 1: entries of the conflict history */
+	P2P_FOUND_LOST_INSERTS_PRUNED = 240, /* 1: entries that are kept */
+	P2P_FOUND_LOCK_HELD_TWICE = 200,     /* a: member; b: key; 1: PID here; 2: PID there */
+
+	/* lost work; for HIDDEN_*, a: table of the cause; 1: older rows, 2: id in lost_work */
+	P2P_FOUND_LOST_WORK = 241,        /* a: table; 1: displaced rows */
+	P2P_FOUND_HIDDEN_BY_VALUE = 242,  /* b: a unique column */
+	P2P_FOUND_HIDDEN_BY_DELETE = 243, /* b: the node that has the parent in its history */
+	P2P_FOUND_PARENTS_PRUNED = 244,   /* 1: entries that are kept */
 } P2pFindingCode;
 
 #define P2P_FINDING_NAMES 2

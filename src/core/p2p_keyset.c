@@ -11,8 +11,8 @@
  *				is lower: its epoch is not greater, and stamps extend causality.
  *
  * The handlers rely on two consequences. The greatest version of all is never covered and has the
- * greatest epoch, so it is the winner. And a version that loses to another because of its epoch was
- * concurrent with the winning version or in its past.
+ * greatest epoch, so it is the winner unless it has a shape. And a version that loses to another
+ * because of its epoch was concurrent with the winning version or in its past.
  *
  * Deps are complete: a transaction that depends on transaction T also depends on everything that T
  * depends on. So one comparison of each pair suffices. No function here follows chains of deps, and
@@ -52,6 +52,10 @@ static uint64_t seq_seen(const P2pKeyVersion *version, const P2pOrigin *origin);
 static bool is_same(const P2pKeyVersion *a, const P2pKeyVersion *b);
 static bool is_delete(const P2pKeyVersion *version);
 static bool is_restart(const P2pKeyVersion *version);
+static bool is_same_epoch(const P2pKeyVersion *a, const P2pKeyVersion *b);
+static bool updates_deleted(const P2pKeySet *set, const P2pKeyVersion *update);
+static uint32_t repetitions(const P2pKeySet *set, const P2pKeyVersion *insert);
+static bool repeats(const P2pKeyVersion *later, const P2pKeyVersion *insert);
 static const P2pKeyVersion *greatest(const P2pKeySet *set, uint32_t left,
 									 bool (*counted)(const P2pKeyVersion *version),
 									 bool (*wanted)(const P2pKeyVersion *version));
@@ -227,14 +231,39 @@ is_uncovered(const P2pKeyVersion *version)
 	return !version->covered;
 }
 
-/*
- * Return the winner, or NULL if the set is empty. The head of this file explains why the greatest
- * version that is not covered is the winner.
- */
+static bool
+is_same_epoch(const P2pKeyVersion *a, const P2pKeyVersion *b)
+{
+	return p2p_version_compare(&a->epoch, &b->epoch) == 0;
+}
+
+const P2pKeyVersion *
+p2p_keyset_decider(const P2pKeySet *set)
+{
+	const P2pKeyVersion *top = greatest(set, set->uncovered, is_uncovered, is_uncovered);
+
+	for (uint32_t i = set->count; top != NULL && i-- > 0;)
+	{
+		if (!set->versions[i].has_shape && is_same_epoch(&set->versions[i], top))
+			return &set->versions[i];
+	}
+	return NULL;
+}
+
+/* The head of this file explains why the greatest version of all is not covered. */
 const P2pKeyVersion *
 p2p_keyset_winner(const P2pKeySet *set)
 {
-	return greatest(set, set->uncovered, is_uncovered, is_uncovered);
+	const P2pKeyVersion *top = greatest(set, set->uncovered, is_uncovered, is_uncovered);
+	const P2pKeyVersion *decider;
+
+	if (top == NULL || !top->has_shape || set->uncovered == 1 ||
+		(decider = p2p_keyset_decider(set)) == NULL)
+		return top;
+	/* a version that has seen the decider has its epoch, and the greatest one is not covered */
+	while (!p2p_keyversion_in_past(decider, top))
+		top--;
+	return top;
 }
 
 /*
@@ -316,50 +345,124 @@ is_restart(const P2pKeyVersion *version)
 	return is_delete(version) || !version->is_delta;
 }
 
-/*
- * Return the version at which a counter column restarts: the greatest version that is a delete or
- * sets an absolute value. Returns NULL if the set has no such version.
- */
-static const P2pKeyVersion *
-restart_find(const P2pKeySet *set)
+bool
+p2p_keyset_is_spent(const P2pKeySet *set, const P2pKeyVersion *version)
 {
-	return greatest(set, set->restarts, is_restart, is_restart);
+	if (version->has_shape)
+		return updates_deleted(set, version);
+	return version->is_initial && version->is_delta && repetitions(set, version) > 0;
 }
 
-/*
- * Return whether `version` is a delta that is greater than the version at which the counter
- * restarts.
- */
+/* Return whether an update has seen neither the greatest delete nor any insert since. */
+static bool
+updates_deleted(const P2pKeySet *set, const P2pKeyVersion *update)
+{
+	const P2pKeyVersion *deletion = p2p_keyset_last_delete(set);
+
+	if (deletion == NULL || !is_same_epoch(deletion, update))
+		return false;
+	for (const P2pKeyVersion *later = deletion; later < set->versions + set->count; later++)
+	{
+		if (later->op != P2P_OP_UPDATE && is_same_epoch(later, update) &&
+			p2p_keyversion_in_past(later, update))
+			return false;
+	}
+	return true;
+}
+
+static uint32_t
+repetitions(const P2pKeySet *set, const P2pKeyVersion *insert)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = place_of(set, insert); i < set->count; i++)
+		n += repeats(&set->versions[i], insert);
+	return n;
+}
+
+static bool
+repeats(const P2pKeyVersion *later, const P2pKeyVersion *insert)
+{
+	return later->is_initial && later->is_delta && insert->is_initial && insert->is_delta &&
+		   p2p_keyversion_compare(later, insert) > 0 && is_same_epoch(later, insert) &&
+		   !p2p_keyversion_in_past(insert, later);
+}
+
+/* The greatest version that is a delete, or sets an absolute value and is not spent. */
+const P2pKeyVersion *
+p2p_keyset_restart(const P2pKeySet *set)
+{
+	const P2pKeyVersion *best = NULL;
+
+	for (uint32_t i = set->count, left = set->restarts; i-- > 0 && left > 0;)
+	{
+		const P2pKeyVersion *version = &set->versions[i];
+
+		if (!is_restart(version))
+			continue;
+		left--;
+		if ((best == NULL || p2p_keyversion_compare(version, best) > 0) &&
+			!p2p_keyset_is_spent(set, version))
+			best = version;
+	}
+	return best;
+}
+
+/* Return whether a version is a delta that is greater than the restart, which may be NULL. */
+static bool
+adds_to(const P2pKeyVersion *restart, const P2pKeyVersion *version)
+{
+	return !is_restart(version) &&
+		   (restart == NULL || p2p_keyversion_compare(version, restart) > 0);
+}
+
 bool
 p2p_keyset_counts(const P2pKeySet *set, const P2pKeyVersion *version)
 {
-	const P2pKeyVersion *restart = restart_find(set);
-
-	if (is_restart(version))
-		return false;
-	return restart == NULL || p2p_keyversion_compare(version, restart) > 0;
+	return adds_to(p2p_keyset_restart(set), version) && !p2p_keyset_is_spent(set, version);
 }
 
-/*
- * Return the version whose value is the base; NULL if counting restarts at a delete or not at all.
- */
 const P2pKeyVersion *
 p2p_keyset_base(const P2pKeySet *set)
 {
-	const P2pKeyVersion *restart = restart_find(set);
+	const P2pKeyVersion *restart = p2p_keyset_restart(set);
 
 	return restart == NULL || is_delete(restart) ? NULL : restart;
 }
 
-/* Return what a new version, which is in the set already, does to a counter. */
+const P2pKeyVersion *
+p2p_keyset_repeated(const P2pKeySet *set, const P2pKeyVersion *newcomer, const P2pKeyVersion *after)
+{
+	for (const P2pKeyVersion *insert = after != NULL ? after + 1 : set->versions;
+		 newcomer->is_initial && insert < set->versions + set->count; insert++)
+	{
+		if (repeats(newcomer, insert) && repetitions(set, insert) == 1 &&
+			adds_to(p2p_keyset_restart(set), insert))
+			return insert;
+	}
+	return NULL;
+}
+
+/*
+ * A delete below the restart can make versions spent that have counted so far. It has seen none of
+ * the versions above it, so the set has them all.
+ */
 P2pCounterStep
 p2p_keyset_counter_step(const P2pKeySet *set, const P2pKeyVersion *newcomer)
 {
-	const P2pKeyVersion *restart = restart_find(set);
+	const P2pKeyVersion *restart = p2p_keyset_restart(set);
 
-	if (restart == NULL || p2p_keyversion_compare(newcomer, restart) > 0)
-		return P2P_COUNTER_ADD;
-	return is_same(restart, newcomer) ? P2P_COUNTER_RESTART : P2P_COUNTER_KEEP;
+	if (adds_to(restart, newcomer))
+		return p2p_keyset_is_spent(set, newcomer) ? P2P_COUNTER_KEEP : P2P_COUNTER_ADD;
+	if (restart != NULL && is_same(restart, newcomer))
+		return P2P_COUNTER_RESTART;
+	for (const P2pKeyVersion *later = set->versions + set->count;
+		 is_delete(newcomer) && newcomer == p2p_keyset_last_delete(set) && --later > newcomer;)
+	{
+		if (later->has_shape)
+			return P2P_COUNTER_RESTART;
+	}
+	return P2P_COUNTER_KEEP;
 }
 
 /*

@@ -11,7 +11,11 @@
  *	  epoch		the greatest handler change in a version's past. Versions of a greater epoch beat
  *				all others, so that no conflict is decided by two rules
  *	  sibling	not covered, and of the greatest epoch among the versions that are not covered
- *	  winner	the greatest sibling by (stamp, origin, seq, step)
+ *	  decider	the greatest version that has no shape, if it is of the greatest epoch
+ *	  winner	the greatest sibling by (stamp, origin, seq, step) that is or has seen the decider
+ *
+ * Only the updates of the handler by_statement have a shape (p2p_statements.h). Without them, the
+ * winner is the decider.
  *
  * A stable version may be dropped at any time, because every version that still arrives has it in
  * its past and covers it. But if the dropped version was the winner, a lower version that is
@@ -38,9 +42,11 @@ typedef struct P2pKeyVersion
 	/* The deps of the transaction, sorted by origin. The array must live as long as the set. */
 	const P2pVectorEntry *deps;
 	uint32_t ndeps;
-	bool covered;  /* another version in the set has seen this one */
-	bool is_delta; /* it carries the amount added to a counter, not only the new value */
-	void *payload; /* for the caller's use */
+	bool covered;    /* another version in the set has seen this one */
+	bool is_delta;   /* it carries the amount added to a counter, not only the new value */
+	bool has_shape;  /* it is an update by the rule of by_statement */
+	bool is_initial; /* it is an insert by that rule, and would not have updated an existing row */
+	void *payload;   /* for the caller's use */
 } P2pKeyVersion;
 
 /*
@@ -96,10 +102,10 @@ int p2p_keyversion_compare(const P2pKeyVersion *a, const P2pKeyVersion *b);
  */
 bool p2p_keyversion_in_past(const P2pKeyVersion *a, const P2pKeyVersion *b);
 
-/*
- * Return the version that wins, which is the greatest sibling. Returns NULL if the set is
- * empty.
- */
+/* Return the decider, or NULL. */
+const P2pKeyVersion *p2p_keyset_decider(const P2pKeySet *set);
+
+/* Return the winner, or NULL if the set is empty. */
 const P2pKeyVersion *p2p_keyset_winner(const P2pKeySet *set);
 
 /*
@@ -121,6 +127,8 @@ const P2pKeyVersion *p2p_keyset_last_delete(const P2pKeySet *set);
  * value there plus the deltas of all greater versions. "Greater" is by p2p_keyversion_compare, so
  * epochs come first.
  *
+ * Under by_statement, two kinds of versions are left out: see p2p_keyset_is_spent().
+ *
  * is_delta describes one column. If a table has several counters, whose merges were set at
  * different times, the caller sets is_delta in all versions before it asks about another column.
  *
@@ -128,6 +136,16 @@ const P2pKeyVersion *p2p_keyset_last_delete(const P2pKeySet *set);
  * then seem to count. So don't compute the sum at an arbitrary time. Call p2p_keyset_counter_step()
  * when a version arrives, and do what it says.
  */
+
+/*
+ * Return whether a version neither adds to a counter nor sets it. It need not be in the set.
+ *
+ *	  - It has a shape, and updates a row that the greatest delete has removed. An update of an
+ *		insert that has only lost to another insert still adds.
+ *	  - It is an initial insert, and so is a greater concurrent version: a client has repeated it on
+ *		another node.
+ */
+bool p2p_keyset_is_spent(const P2pKeySet *set, const P2pKeyVersion *version);
 
 /* Return whether `version` is a delta that contributes to the value of a counter column. */
 bool p2p_keyset_counts(const P2pKeySet *set, const P2pKeyVersion *version);
@@ -139,12 +157,21 @@ bool p2p_keyset_counts(const P2pKeySet *set, const P2pKeyVersion *version);
  */
 const P2pKeyVersion *p2p_keyset_base(const P2pKeySet *set);
 
+/* Return the version at which a counter restarts, which may be a delete, or NULL. */
+const P2pKeyVersion *p2p_keyset_restart(const P2pKeySet *set);
+/*
+ * Return the next version after `after` (NULL: the first) whose delta has counted until `newcomer`
+ * has repeated it, or NULL. After P2P_COUNTER_ADD, the caller subtracts these deltas.
+ */
+const P2pKeyVersion *p2p_keyset_repeated(const P2pKeySet *set, const P2pKeyVersion *newcomer,
+										 const P2pKeyVersion *after);
+
 /* How a new version changes the value of a counter column. */
 typedef enum P2pCounterStep
 {
 	P2P_COUNTER_KEEP, /* the value does not change */
 	P2P_COUNTER_ADD,  /* add the new version's delta; to 0 if there was no row */
-	/* take the new version's value (0 for a delete), and add the deltas of all greater versions */
+	/* take the value of p2p_keyset_restart(), 0 for a delete, and add all deltas that count */
 	P2P_COUNTER_RESTART
 } P2pCounterStep;
 

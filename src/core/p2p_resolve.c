@@ -66,6 +66,13 @@ p2p_resolve(P2pOp op, const P2pVersion *incoming, const P2pVector *deps, const P
 	return decision;
 }
 
+P2pDecision
+p2p_resolve_against_void(P2pOp op)
+{
+	return (P2pDecision) {choose_action(op, true), p2p_conflict_of(op, true), true,
+						  op == P2P_OP_DELETE};
+}
+
 /*
  * Return the present version of the key: the greater of row and tombstone. If they are equal, one
  * transaction has deleted the row and inserted it again, and the row is the later operation.

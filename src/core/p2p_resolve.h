@@ -81,6 +81,12 @@ P2pDecision p2p_resolve(P2pOp op, const P2pVersion *incoming, const P2pVector *d
 						const P2pKeyState *here);
 
 /*
+ * Return the decision for an operation without a shape that meets a row with a greater version, but
+ * is the decider of its key (p2p_statements.h).
+ */
+P2pDecision p2p_resolve_against_void(P2pOp op);
+
+/*
  * Return whether transaction `of` had seen transaction `dot`, or is the same transaction. deps are
  * the deps of `of`.
  */

@@ -56,8 +56,6 @@ typedef struct Order
 	uint32_t losers;    /* different shapes */
 } Order;
 
-static const P2pKeyVersion *existence_decider(const P2pKeySet *set);
-static bool is_same_epoch(const P2pKeyVersion *a, const P2pKeyVersion *b);
 static Order order_choose(const P2pHeads *heads, const P2pKeyVersion *const *sources, Side early,
 						  Side late);
 static void sides_mark(const P2pHeads *heads, const P2pKeyVersion *late);
@@ -79,7 +77,7 @@ static bool bits_equal(P2pColumnBits a, P2pColumnBits b);
 uint32_t
 p2p_statements_heads(const P2pKeySet *set, const P2pKeyVersion **heads)
 {
-	const P2pKeyVersion *decider = existence_decider(set);
+	const P2pKeyVersion *decider = p2p_keyset_decider(set);
 	uint32_t nsiblings = p2p_keyset_siblings(set, heads, set->uncovered);
 	uint32_t count = 0;
 
@@ -96,47 +94,11 @@ p2p_statements_heads(const P2pKeySet *set, const P2pKeyVersion **heads)
 	return count;
 }
 
-/* Return the greatest insert or delete of the greatest epoch, or nullptr. */
-static const P2pKeyVersion *
-existence_decider(const P2pKeySet *set)
-{
-	const P2pKeyVersion *winner = p2p_keyset_winner(set);
-
-	for (uint32_t i = set->count; i-- > 0;)
-	{
-		if (set->versions[i].op != P2P_OP_UPDATE && is_same_epoch(&set->versions[i], winner))
-			return &set->versions[i];
-	}
-	return nullptr;
-}
-
-static bool
-is_same_epoch(const P2pKeyVersion *a, const P2pKeyVersion *b)
-{
-	return p2p_version_compare(&a->epoch, &b->epoch) == 0;
-}
-
-bool
-p2p_statements_updates_deleted(const P2pKeySet *set, const P2pKeyVersion *version)
-{
-	const P2pKeyVersion *deletion = p2p_keyset_last_delete(set);
-
-	if (version->op != P2P_OP_UPDATE || deletion == nullptr || !is_same_epoch(deletion, version))
-		return false;
-	for (const P2pKeyVersion *later = deletion; later < set->versions + set->count; later++)
-	{
-		if (later->op != P2P_OP_UPDATE && is_same_epoch(later, version) &&
-			p2p_keyversion_in_past(later, version))
-			return false;
-	}
-	return true;
-}
-
-bool
+const P2pKeyVersion *
 p2p_statements_merge(const P2pHeads *heads, const P2pKeyVersion **sources)
 {
 	Side early = {EARLY, heads->versions[0]};
-	bool may_have_lost = false;
+	const P2pKeyVersion *loser = nullptr;
 
 	assert(heads->count > 0 && heads->ncolumns <= P2P_MAX_COLUMNS);
 	for (uint32_t c = 0; c < heads->ncolumns; c++)
@@ -148,7 +110,7 @@ p2p_statements_merge(const P2pHeads *heads, const P2pKeyVersion **sources)
 		Side late = {LATE, heads->versions[h]};
 		Order order;
 
-		assert(late.last->op == P2P_OP_UPDATE);
+		assert(late.last->has_shape);
 		sides_mark(heads, late.last);
 		order = order_choose(heads, sources, early, late);
 		for (uint32_t c = 0; c < heads->ncolumns; c++)
@@ -157,11 +119,12 @@ p2p_statements_merge(const P2pHeads *heads, const P2pKeyVersion **sources)
 
 			if ((is_undone || columns_have(&order.written, c)) == (order.second.bit == LATE))
 				sources[c] = late.last;
-			may_have_lost |= is_undone;
+			if (is_undone)
+				loser = order.second.bit == LATE ? early.last : late.last;
 		}
 		early.last = order.second.last;
 	}
-	return may_have_lost;
+	return loser;
 }
 
 /* Prefer fewer columns that fall back, then fewer losers, then the order of the stamps. */
@@ -186,7 +149,7 @@ sides_mark(const P2pHeads *heads, const P2pKeyVersion *late)
 		const P2pKeyVersion *version = &heads->set->versions[i];
 
 		heads->scratch[i] = heads->scratch[i] != 0 ? EARLY : 0;
-		if (is_same_epoch(version, late) && p2p_keyversion_in_past(version, late))
+		if (p2p_keyversion_in_past(version, late))
 			heads->scratch[i] |= LATE;
 	}
 }
@@ -205,7 +168,8 @@ columns_doubted(const P2pHeads *heads, const P2pKeyVersion *const *sources,
 	Columns doubted = {};
 
 	for (uint32_t c = 0; c < heads->ncolumns; c++)
-		different.bytes[c / 8] |= (uint8_t) (heads->differ(sources[c], late, c) << c % 8);
+		different.bytes[c / 8] |=
+			(uint8_t) (heads->differ(sources[c], late, c, heads->arg) << c % 8);
 	for (uint32_t i = 0; i < heads->set->count; i++)
 	{
 		uint8_t sides = update_sides(heads, i);
@@ -342,11 +306,11 @@ shape_is_repeated(const P2pHeads *heads, uint32_t i)
 	return false;
 }
 
-/* Return the sides that have seen version i, or 0 if it is no update. */
+/* Return the sides that have seen version i, or 0 if it has no shape. */
 static uint8_t
 update_sides(const P2pHeads *heads, uint32_t i)
 {
-	return heads->set->versions[i].op == P2P_OP_UPDATE ? heads->scratch[i] : 0;
+	return heads->set->versions[i].has_shape ? heads->scratch[i] : 0;
 }
 
 static P2pShape

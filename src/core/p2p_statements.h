@@ -3,13 +3,17 @@
  *	  The rule of the conflict handler by_statement. Concurrent writes of a row end as on one server
  *	  in some order, or whole statements lose.
  *
- *	  void		an update that has not seen the greatest insert or delete of its key. So a revoked
- *				token stays deleted, although another node has noted its last use.
- *	  head		a sibling (p2p_keyset.h) that is or has seen that insert or delete
  *	  shape		the columns that an update sets, and those that it reads
+ *	  void		an update that has not seen the decider (p2p_keyset.h), which is the greatest insert
+ *				or delete of its key. So a revoked token stays deleted, although another node has
+ *				noted its last use.
+ *	  head		a sibling that is or has seen the decider. The greatest one is the winner.
  *
- * If there is one head, it is the row. Otherwise each column comes from one of the heads. Versions
- * of a lesser handler epoch do not count.
+ * If there is one head, it is the row. Otherwise each column comes from one of the heads.
+ *
+ * An update of another handler, or of a node that runs release 0.2.0, has no shape. It counts like
+ * an insert. So if no version has a shape, this is the rule of last_writer_wins, and nodes need not
+ * agree on the moment at which they begin to send shapes.
  *
  * The set must also have covered and stable versions. Call a version settled if all versions that
  * have not seen it are stable. A version may be dropped when all versions that have not seen it are
@@ -36,7 +40,8 @@ typedef struct P2pHeads
 	uint32_t ncolumns; /* at most P2P_MAX_COLUMNS */
 	P2pShape (*shape_of)(const P2pKeyVersion *update);
 	/* Return whether two heads have different values in a column that is no counter. */
-	bool (*differ)(const P2pKeyVersion *a, const P2pKeyVersion *b, uint32_t column);
+	bool (*differ)(const P2pKeyVersion *a, const P2pKeyVersion *b, uint32_t column, void *arg);
+	void *arg;
 	uint8_t *scratch; /* set->count bytes */
 } P2pHeads;
 
@@ -47,18 +52,13 @@ typedef struct P2pHeads
 [[nodiscard]] uint32_t p2p_statements_heads(const P2pKeySet *set, const P2pKeyVersion **heads);
 
 /*
- * Set sources[c] to the head whose row has the value of column c. Return whether a statement may
- * have lost. The caller takes the last head's whole row if a constraint rejects the merged one.
+ * Set sources[c] to the head whose row has the value of column c. Return a head that has seen a
+ * statement which may have lost, or nullptr. The caller takes the last head's whole row if a
+ * constraint rejects the merged one.
  *
- * The time is at worst quadratic in set->count.
+ * The time is at worst quadratic in set->count. Of the updates with one origin and one shape that
+ * the same heads have seen, the set needs only the first and the last.
  */
-bool p2p_statements_merge(const P2pHeads *heads, const P2pKeyVersion **sources);
-
-/*
- * Return whether a version updates a row that the greatest delete has removed. Such an update adds
- * nothing to a counter. An update of an insert that has only lost to another insert still adds.
- */
-[[nodiscard]] bool p2p_statements_updates_deleted(const P2pKeySet *set,
-												  const P2pKeyVersion *version);
+const P2pKeyVersion *p2p_statements_merge(const P2pHeads *heads, const P2pKeyVersion **sources);
 
 #endif /* P2P_STATEMENTS_H */

@@ -49,6 +49,10 @@
 #define P2P_PROTOCOL_FIRST_IDS 3
 /* From this version on, a comparison of schemas has the names of all constraints. */
 #define P2P_PROTOCOL_CONSTRAINT_NAMES 3
+/* From this version on, tables have the handler by_statement, and updates a shape (p2p_body.h). */
+#define P2P_PROTOCOL_SHAPES 3
+/* From this version on, orphans are displaced, and nodes send exemptions of foreign keys. */
+#define P2P_PROTOCOL_EXEMPTIONS 3
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

@@ -36,6 +36,7 @@
 #include "optimizer/planner.h"
 #include "storage/ipc.h"
 
+#include "conflict/displaced_discard.h"
 #include "feeds/definitions.h"
 #include "feeds/guard.h"
 #include "guard/delay.h"
@@ -61,6 +62,7 @@
 #include "locks/calls.h"
 #include "node/lifecycle/blockers.h"
 #include "node/lifecycle/drops.h"
+#include "node/names.h"
 #include "node/subjects/fast_path.h"
 #include "node/workers/worker.h"
 #include "placement/plan.h"
@@ -75,6 +77,7 @@
 #include "schema/closure/drain.h"
 #include "schema/closure/own_closure.h"
 #include "schema/closure/precaution.h"
+#include "schema/exemptions.h"
 #include "schema/local_objects.h"
 #include "schema/roles/database_settings.h"
 #include "schema/send/backfill.h"
@@ -95,6 +98,7 @@
 #include "sequences/led.h"
 #include "server/compat_executor.h"
 #include "server/compat_planner.h"
+#include "server/compat_settings.h"
 #include "server/replica_identity.h"
 #include "server/xact_flags.h"
 #include "subjects.h"
@@ -276,6 +280,8 @@ static void
 query_started(QueryDesc *query, int eflags)
 {
 	rp_deletes_started(query, eflags);
+	if (query->estate->es_opened_result_relations != NIL)
+		rp_exemptions_statement();
 	rp_write_guard_started(query, eflags);
 	rp_read_guard_started(query);
 	/* after the guards, so that a refused statement asks no other node */
@@ -347,9 +353,13 @@ static void
 executor_finish(QueryDesc *query)
 {
 	if (rp_on_fast_path)
+	{
 		previous.finish(query);
-	else
-		rp_shell_statement_finish(query, keyless_finish);
+		return;
+	}
+	rp_shell_statement_finish(query, keyless_finish);
+	if (query->operation == CMD_DELETE)
+		rp_discard_after_delete(query);
 }
 
 static void
@@ -539,6 +549,7 @@ subjects_xact_event(XactEvent event)
 	/* these write, too */
 	rp_undeclared_xact_event(event);
 	rp_local_objects_xact_event(event);
+	rp_exemptions_xact_event(event);
 	/* the server refuses this only after it has emptied them */
 	if (event == XACT_EVENT_PRE_PREPARE && rp_xact_used_temporary())
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -613,6 +624,8 @@ client_authenticated(Port *port, int status)
 {
 	if (previous.authentication != NULL)
 		previous.authentication(port, status);
+	if (port->cmdline_options != NULL && strstr(port->cmdline_options, RP_SESSION_OPTIONS) != NULL)
+		rp_transaction_timeout_disable();
 	rp_probe_note_client();
 	rp_read_only_report_begin();
 }

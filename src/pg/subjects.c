@@ -43,11 +43,13 @@
 #include "node/progress/sync_state.h"
 #include "placement/state.h"
 #include "rejoin/rejoin.h"
+#include "schema/exemptions.h"
 #include "sequences/next_id.h"
 #include "server/compat_locks.h"
 #include "subjects.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
+#include "versions/removals.h"
 #include "wal/local_deletes.h"
 
 /* The subjects of one node. */
@@ -71,6 +73,8 @@ typedef struct NodeSubjects
 	RpConflictCounts conflict_counts;
 	RpNodeStats stats;
 	RpDeletes deletes;
+	RpRemovals removals;
+	RpExemptions exemptions;
 	RpClones clones;
 	RpVerifications verifications;
 	RpPlacementState placement;
@@ -174,6 +178,8 @@ node_init(RpNode *node, NodeSubjects *subjects)
 	node->conflict_counts = &subjects->conflict_counts;
 	node->stats = &subjects->stats;
 	node->deletes = &subjects->deletes;
+	node->removals = &subjects->removals;
+	node->exemptions = &subjects->exemptions;
 	node->clones = &subjects->clones;
 	node->verifications = &subjects->verifications;
 	node->placement = &subjects->placement;

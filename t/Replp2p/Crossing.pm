@@ -248,6 +248,20 @@ sub partner
 	return $self->{partner};
 }
 
+# Return a further plain server with the same tables, which is made at the first call. Its name is "subscriber".
+sub subscriber
+{
+	my ($self) = @_;
+
+	return $self->{g}->node('subscriber') if $self->{g}->node('subscriber');
+	my $node = $self->{g}->add_cluster('subscriber', no_extension => 1,
+		conf => "${CONF}shared_preload_libraries = ''\nwal_retrieve_retry_interval = 10ms\n");
+
+	$self->{g}->sql('subscriber', $Replp2p::Crossing::Tables::COMMON);
+	$self->finish($self->start('subscriber', join '', map { "BEGIN;\n" . $_->commands('definition') . "COMMIT;\n" } $self->tables));
+	return $node;
+}
+
 # Wait until the partner has a row that is written now, and compares no table. Die as soon as its rounds fail.
 sub partner_await
 {
@@ -275,6 +289,13 @@ sub partner_differences
 	my @fed = grep { !Replp2p::Crossing::Ways::feed_detour(@$_) } @cells;
 
 	return @fed ? $self->_differences({ model => 'a', compares => ['partner'] }, @fed) : ();
+}
+
+sub subscriber_differences
+{
+	my ($self, @cells) = @_;
+
+	return $self->_differences({ model => 'b', compares => ['subscriber'] }, @cells);
 }
 
 # Return a hash: "table store place" => a digest of these rows.

@@ -148,7 +148,7 @@ $g->sql_all('SELECT replp2p.resume_apply()');
 $g->sync;
 is($g->sql('b', 'SELECT * FROM u'), '2|5', 'a row is displaced');
 my $apply = $g->suspend('b', 'apply');
-$g->sql('b', 'DELETE FROM u; DELETE FROM free');
+$g->sql('b', 'DELETE FROM u WHERE id = 2; DELETE FROM free WHERE id <> 1');
 $g->captured('b');
 $idle = session('BEGIN; SET LOCAL replp2p.ddl_lock = force; LOCK u IN SHARE MODE;');
 kill 'CONT', $apply;

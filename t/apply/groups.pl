@@ -90,6 +90,8 @@ is($g->sql('b', 'SELECT count(*) FROM log'), $g->sql('a', 'SELECT count(*) FROM 
 # Versions: a writes each set of keys before and after another node does.
 my $base = 10000;
 
+$g->last_writer_wins('t');
+
 sub versions
 {
 	my ($what, $between) = @_;

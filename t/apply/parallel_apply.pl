@@ -204,7 +204,7 @@ is($g->sql('b', 'SELECT conflicts FROM replp2p.stat_apply'), $conflicts, 'the qu
 
 $g->set('b', 'replp2p.apply_workers', 1);
 pause($g, 'b');
-$g->sql('a', add(1, 1 .. 3) . update(1, 1 .. 3));
+$g->sql('a', add(1, 1 .. 3) . update(11, 1 .. 3));
 is(drain($g, 'b', 'a', 'changes_superseded'), 2, 'the apply worker writes each value of a counter, and skips other updates');
 resume($g, 'b');
 $g->sync;

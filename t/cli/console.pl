@@ -85,7 +85,11 @@ shows('nodes', qr/<img src=y>/, 'so is a location');
 $g->ddl('CREATE TABLE note (id bigint PRIMARY KEY, v text)');
 $g->write_at_once(map { $_ => "INSERT INTO note VALUES (9007199254740993, '<img src=$_>')" } 'berlin', 'lisbon');
 shows('rows', qr/kept9007199254740993<img src=lisbon>lost by berlin9007199254740993<img src=berlin>/, 'and a value, with all its digits');
+$g->ddl('CREATE TABLE tag (name text PRIMARY KEY, n int UNIQUE)');
+$g->write_at_once(map { $_ => "INSERT INTO tag VALUES ('<img src=$_>', 1)" } 'berlin', 'lisbon');
+shows('lost', qr/WARNING.*public.tag .*<img src=berlin>.* has lost a unique value.*discard_lost_work/, 'lost work has a list of its own');
 is(count('img'), 0, 'none is markup');
+$g->sql('berlin', q{SELECT replp2p.discard_displaced('tag')});
 is($browser->value("performance.getEntriesByType('resource').filter(r => !r.name.startsWith('$url')).length"), 0, 'it loads nothing from elsewhere');
 
 $g->sync;
@@ -161,7 +165,7 @@ $browser->reload_with(<<'JS');
 window.realFetch = fetch;
 window.fetch = async (path, options) => {
 	const answer = await (await realFetch(path, options)).json();
-	for (const {nodes} of path === 'conflicts' ? [] : [answer].flat()) {
+	for (const {nodes} of ['conflicts', 'lost-work'].includes(path) ? [] : [answer].flat()) {
 		const written = Math.max(...nodes.map(node => node.written_per_second ?? 0));
 		nodes.push(...Array.from({length: 47}, (_, i) => ({node_name: `shop-${i + 1}`, role: 'peer',
 			hubs: [i % 3 ? 'berlin' : 'lisbon', 'boston'], written_per_second: written * i / 100,

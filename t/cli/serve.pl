@@ -104,7 +104,7 @@ sub get_tls
 }
 sub basic { return 'Basic ' . encode_base64($_[0], '') }
 like(get_tls('/leader'), qr/^HTTP\S+ 503/, 'readiness needs no token');
-like(get_tls($_), qr/^HTTP\S+ 401.*^WWW-Authenticate: Basic/ms, "$_ does") foreach qw(/ /status /conflicts /metrics);
+like(get_tls($_), qr/^HTTP\S+ 401.*^WWW-Authenticate: Basic/ms, "$_ does") foreach qw(/ /status /conflicts /lost-work /metrics);
 like(get_tls('/metrics', $_), qr/^HTTP\S+ 401/, "\"$_\" is not the token")
   foreach 'Bearer ' . substr($token, 0, -1), "Bearer ${token}x", basic('anybody:'), 'Basic !';
 like(get_tls('/metrics', "Bearer $token"), qr/^pg_up/m, 'Prometheus sends it');

@@ -60,7 +60,8 @@ sub is_untouched { return unlike(slurp_file($server{ $_[0] }->data_dir . '/postg
 program_like([ 'check', '-d', $dsn{berlin} ], 0, qr/^Nothing/, 'check finds nothing in an empty database');
 $server{berlin}->safe_psql('app', <<'SQL');
 CREATE TABLE item (id serial PRIMARY KEY, name text UNIQUE, lock_version int, stock int); INSERT INTO item DEFAULT VALUES;
-CREATE TABLE jobs (item int REFERENCES item, data oid); CREATE UNLOGGED TABLE scratch (); CREATE TABLE fine (id bigint NOT NULL UNIQUE);
+CREATE TABLE jobs (item int REFERENCES item, data oid); CREATE INDEX ON jobs (item);
+CREATE UNLOGGED TABLE scratch (); CREATE TABLE fine (id bigint NOT NULL UNIQUE);
 SQL
 is_deeply(
 	{ map { $_->{check_name} => "@{ $_->{objects} }" =~ s/public\.//r } @{ decode_json(program('check', '--json', '-d', "$dsn{berlin} user=plain")->{out}) } },

@@ -77,7 +77,7 @@ cases([qw(a b)],
 		$g->sync;
 		$g->sql('b', 'SELECT replp2p.pause_apply()');
 		$g->set('b', 'replp2p.crash_point', 'stop:displaced_before_follow');
-		$g->sql('b', 'DELETE FROM t');
+		$g->sql('b', 'DELETE FROM t WHERE id = 2');
 		my $apply = $g->stopped_at('b', 'displaced_before_follow');
 		ok($g->eventually('a', 'SELECT id = 1 FROM t'), 'the row has returned on a');
 		like(warnings_of($g, $_, q{SELECT 1 / (1 - sign(count(*))) FROM replp2p.verify('t')}),

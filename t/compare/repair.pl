@@ -107,7 +107,7 @@ $g->sync;
 ok($g->eventually('b', 'SELECT bool_and(stable_seq >= stored_seq) FROM replp2p.stat_log'), 'all is stable');
 $g->sql('a', 'SELECT replp2p.pause_apply()');
 my $displaced = $g->sql('b', 'SELECT 97 + 98 - id FROM clash');
-$g->sql('b', 'DELETE FROM clash');
+$g->sql('b', 'DELETE FROM clash WHERE id > 0');
 ok($g->eventually('b', "SELECT id = $displaced FROM clash"), 'a displaced row returns');
 $g->succeeded(lock_clash('a', 'sums'), lock_clash('b', 'begin'));
 $repair = $g->psql('b', "SELECT replp2p.sync_table('clash', 'a');\n");

@@ -153,7 +153,7 @@ cases([qw(a b c)],
 		table_make($g, 'p int, q int, UNIQUE (p, q)', 'INSERT INTO t VALUES (1, 0, 0)');
 		cross($g, a => set(1, 'p = 1'), b => set(1, 'q = 2'), c => 'INSERT INTO t VALUES (2, 1, 2)');
 		all_have($g, 'TABLE t', '2|1|2', 'the later row has the value');
-		$g->sql('a', 'DELETE FROM t');
+		$g->sql('a', 'DELETE FROM t WHERE id = 2');
 		ok($g->eventually($_, 'TABLE t', '1|1|2'), "the merged row returns on $_") foreach $g->names;
 	},
 

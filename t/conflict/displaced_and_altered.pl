@@ -35,15 +35,15 @@ cases([qw(a b)],
 		displace('t', 'ALTER TABLE t ADD CHECK (n > 0)');
 		$g->sync;
 		is($g->sql('b', $valid), 'f', 'the CHECK of a table is relaxed');
-		like(eval { $g->sql('a', "ALTER TABLE t $_") } // $@, qr/has displaced rows/, "a node that has the row refuses $_")
-		  foreach 'ADD CHECK (n <> -1)', 'ALTER n SET NOT NULL', 'ADD z int CHECK (n <> -1)';
+		like(eval { $g->sql('a', 'ALTER TABLE t ADD z int CHECK (n <> -1)') } // $@, qr/has displaced rows/,
+			'a node that has the row refuses a new column whose CHECK it violates');
 		like(eval { $g->sql('a',
 			'CREATE TABLE p (LIKE t) PARTITION BY LIST (id); ALTER TABLE p ATTACH PARTITION t FOR VALUES IN (2)') } // $@,
 			qr/has displaced rows/, 'and a partition bound');
 		is(eval { $g->sql('a', 'BEGIN; ALTER TABLE t ADD CONSTRAINT f FOREIGN KEY (id) REFERENCES t NOT VALID;
 			ALTER TABLE t VALIDATE CONSTRAINT f; ROLLBACK') } // $@,
 			'', 'but not a foreign key');
-		$g->sql('a', 'DELETE FROM t');
+		$g->sql('a', 'DELETE FROM t WHERE id = 2');
 		$g->eventually($_, 'SELECT n FROM t', -1) foreach qw(a b);
 		is($g->sql('b', q{SELECT count(*) FROM replp2p.health() h WHERE h::text ~ 't_n_check'}), 1,
 			'health() names it when the row is back');
@@ -56,7 +56,7 @@ cases([qw(a b)],
 
 		displace('noted', q{UPDATE noted SET note = ''; ALTER TABLE noted ALTER note SET NOT NULL, ADD z int CHECK (z > 0)});
 		$g->sync;
-		$g->sql('a', 'DELETE FROM noted');
+		$g->sql('a', 'DELETE FROM noted WHERE id = 2');
 		ok($g->eventually($_, 'SELECT n FROM noted', -1), "a row with a NULL comes back on $_") foreach qw(a b);
 
 		displace('priced', 'ALTER DOMAIN price ADD CHECK (VALUE > 0)');
@@ -91,7 +91,7 @@ cases([qw(a b)],
 			VACUUM FULL t;
 			CREATE INDEX ON t (v)
 			SQL
-		$g->sql('a', 'DELETE FROM t');
+		$g->sql('a', 'DELETE FROM t WHERE id > 10');
 		foreach my $name (qw(a b))
 		{
 			ok($g->eventually($name, 'SELECT id FROM t', 1), "$name goes on after a row that fits into no index");
@@ -106,8 +106,38 @@ cases([qw(a b)],
 		$g->ddl_at_once(a => 'INSERT INTO x VALUES (1, 1)', a => 'INSERT INTO x VALUES (0, 2)',
 			b => 'INSERT INTO x VALUES (11, 1), (12, 2)');
 		outlive_snapshots();
-		$g->ddl('CREATE UNIQUE INDEX ON x ((100 / id)); DELETE FROM x');
+		$g->ddl('CREATE UNIQUE INDEX ON x ((100 / id)); DELETE FROM x WHERE id > 10');
 		ok($g->eventually($_, 'SELECT id FROM x', 1), "$_ goes on after a row for which a unique expression fails") foreach qw(a b);
+	},
+
+	'Displaced rows get the new types of their table' => sub {
+		my ($g) = @_;
+		my $orders = q{SELECT string_agg(o::text, ' ' ORDER BY id) FROM orders o};
+		my %refused = (
+			'ALTER n TYPE smallint USING n * 1000' => qr/out of range.*converting a displaced row/s,
+			'ALTER n TYPE bigint USING n + id' => qr/has displaced rows/,
+			'ALTER n TYPE bigint USING 50 - n' => qr/has displaced rows/,
+			'ADD r float8 DEFAULT random()' => qr/has displaced rows/);
+
+		$g->ddl(<<~'SQL');
+			CREATE TABLE customers (id int PRIMARY KEY);
+			CREATE TABLE orders (id int PRIMARY KEY, customer int REFERENCES customers,
+				agent int REFERENCES customers ON DELETE SET NULL, u int UNIQUE, n int CHECK (n > 0));
+			INSERT INTO customers VALUES (1), (2);
+			SQL
+		$g->write_at_once(
+			b => 'INSERT INTO orders VALUES (1, 1, NULL, 1, 70), (2, 2, 1, 2, 2), (3, 2, NULL, 3, 3)',
+			a => 'DELETE FROM customers WHERE id = 1; INSERT INTO orders VALUES (4, 2, NULL, 3, 4)');
+		ok($g->eventually($_, $orders, '(2,2,,2,2) (4,2,,3,4)'), "$_ has displaced three rows") foreach $g->names;
+		like(eval { $g->sql('a', "ALTER TABLE orders $_") } // $@, $refused{$_}, "refused: $_") foreach sort keys %refused;
+
+		$g->ddl('ALTER TABLE customers ALTER id TYPE bigint; ALTER TABLE orders ALTER id TYPE text, ALTER customer TYPE bigint,
+			ALTER agent TYPE bigint, ALTER u TYPE numeric, ALTER n TYPE bigint USING n + 100');
+		is($g->sql($_, $orders), '(2,2,,2,102) (4,2,,3,104)', "they stay out on $_") foreach $g->names;
+		$g->sql('b', 'INSERT INTO customers VALUES (1)');
+		ok($g->eventually($_, $orders, '(1,1,,1,170) (2,2,1,2,102) (4,2,,3,104)'), "orphans return on $_") foreach $g->names;
+		$g->sql('a', q{DELETE FROM orders WHERE id = '4'});
+		ok($g->eventually($_, $orders, '(1,1,,1,170) (2,2,1,2,102) (3,2,,3,103)'), "the loser returns on $_") foreach $g->names;
 	},
 
 	# After the first rewrite, b has indexed an old version of row 2. It must not judge row 1 by that after the second.
@@ -146,6 +176,7 @@ cases([qw(a b c)],
 
 		$g->ddl('CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, n int)');
 		$g->turn_is_free($_) foreach $g->names;
+		$g->set('a', 'replp2p.undelayed_stability', 'on');
 		$g->sql($_, q{SELECT replp2p.pause_apply('a')}) foreach qw(b c);
 		$g->sql('a', 'INSERT INTO t VALUES (1, 9, 0); INSERT INTO t VALUES (2, 5, 0), (3, 3, 0)');
 		$g->sql('b', 'INSERT INTO t VALUES (1, 5, 0), (4, 3, 0)');

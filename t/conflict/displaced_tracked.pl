@@ -38,7 +38,7 @@ $g->sql('a', "SELECT replp2p.set_column_merge('summed', 'n', 'counter')");
 $g->sql('a', "SELECT replp2p.set_conflict_handler('$_', 'vector_clock')") foreach 'changed', 'chain';
 $g->sql('a', "SELECT replp2p.set_conflict_handler('folded', 'custom', 'fold(folded, folded, replp2p.conflict)')");
 $g->sync;
-$g->eventually($_, "SELECT count(*) = 6 FROM replp2p.tables WHERE handler <> 'last_writer_wins' OR merges <> '{}'") foreach $g->names;
+$g->eventually($_, "SELECT count(*) = 6 FROM replp2p.tables WHERE handler <> 'by_statement' OR merges <> '{}'") foreach $g->names;
 
 # A truncate that has not seen two rows with the same value: the function keeps both, one of them
 # displaced.
@@ -143,7 +143,8 @@ sub displace
 $g->sql('b', "INSERT INTO summed VALUES (3, 3)");
 displace('1, 50, 5', '2, 50, 7');
 $g->ends('summed', 'a counter is displaced', '2 50 7, 3 3 0 | 1 50 5');
-write_over('capture', "BEGIN; DELETE FROM summed WHERE id = 2; INSERT INTO summed VALUES (1, 51, 20); COMMIT",
+# after VACUUM FULL, apply judges the displaced row although it has not read these writes
+write_over('capture', "BEGIN; DELETE FROM summed WHERE id = 2; INSERT INTO summed VALUES (1, 51, 20); COMMIT; VACUUM FULL summed",
 	"UPDATE summed SET n = 1 WHERE id = 3", 'written over', '1 51 25, 3 3 1 | none');
 displace('4, 60, 5', '5, 60, 7');
 $g->ends('summed', 'another one', '1 51 25, 3 3 1, 5 60 7 | 4 60 5');
@@ -255,6 +256,7 @@ ok($g->has($_, 'folded', '2 50 c | 1 50 ((a>c)>b)'), "made of three, and displac
 $g->sql('b', 'DELETE FROM folded WHERE id = 2');
 ok($g->has($_, 'folded', '1 50 ((a>c)>b) | none'), "it comes back on $_") foreach 'b', 'c';
 $g->captured('b');
+$g->set('b', 'replp2p.undelayed_stability', 'on');
 forget_stable('b', "'a'");
 is($g->sql('b', "SELECT bool_or(stable_seq = stored_seq) FROM replp2p.stat_log WHERE origin IN ('b', 'c')"), 'f', 'what the others wrote is not');
 $g->sql('b', 'INSERT INTO other VALUES (2)');

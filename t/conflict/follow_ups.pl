@@ -162,6 +162,7 @@ sub apply_anew
 }
 
 $g->sync;
+$g->set('b', 'replp2p.undelayed_stability', 'on');
 $g->sql('c', "SELECT replp2p.pause_apply('a')");
 $g->sql('b', "SELECT replp2p.pause_apply()");
 $g->sql('a', "INSERT INTO made VALUES (1, 70)");

@@ -63,7 +63,7 @@ sub settled
 }
 
 # One change after another.
-is(holds('a', 't'), 'last_writer_wins', 'the default');
+is(holds('a', 't'), 'by_statement', 'the default');
 $g->sql('a', "SELECT replp2p.set_conflict_handler('t', 'vector_clock')");
 is(holds('a', 't'), 'vector_clock', 'set here');
 $g->sync;
@@ -149,7 +149,7 @@ $g->ddl_alone('a', 'CREATE TABLE late (id int PRIMARY KEY, n int NOT NULL)');
 $g->sql('a', "SELECT replp2p.set_column_merge('late', 'n', 'counter')");
 $g->sync;
 $g->ddl_alone('b', 'CREATE TABLE late (id int PRIMARY KEY, n int NOT NULL)');
-is(holds('b', 'late'), 'last_writer_wins {"n": "counter"}', 'a change waits for its table');
+is(holds('b', 'late'), 'by_statement {"n": "counter"}', 'a change waits for its table');
 ok($g->eventually('b', "SELECT relreplident = 'f' FROM pg_class WHERE oid = 'late'::regclass"),
 	'which then logs old values');
 $g->sql('a', 'INSERT INTO late VALUES (1, 0)');

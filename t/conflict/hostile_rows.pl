@@ -64,7 +64,7 @@ my $last = q{'294276-12-31 23:59:59.9999+0'};
 $g->ddl_at_once(
 	a => "INSERT INTO times VALUES (1, 1, $last, $last, timetz '1:00+0' AT TIME ZONE interval '20 hours')",
 	b => 'INSERT INTO times VALUES (2, 1)');
-$g->sql('b', 'DELETE FROM times');
+$g->sql('b', 'DELETE FROM times WHERE id = 2');
 ok($g->eventually($_, 'SELECT t, z FROM times', '294277-01-01 00:00:00|21:00:00+20'), "$_: a displaced row with such times returns")
   foreach qw(a b);
 

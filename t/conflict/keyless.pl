@@ -142,8 +142,45 @@ history('a concurrent row that a third node has deleted is not spared', 2, 1,
 	"a: $insert", 'a > c', "c: $delete_one", 'c > a', "b: $delete_one");
 history('a row that a third node has deleted without seeing it is spared', 1, 1,
 	"a: $insert", "c: $delete_one", 'c > a', "b: $delete_one");
-history('two nodes update the same row', 1, 2, q{a: UPDATE t SET v = 'a'}, q{b: UPDATE t SET v = 'b'});
-is($g->sql('a', 'SELECT conflict_type, remote_row FROM replp2p.conflicts'), 'update_missing|{"v": "b"}', 'that is a conflict, too');
+
+# Begin with these rows, run steps, and test which rows are left. "a: xy" updates one row from x to y.
+sub updates
+{
+	my ($what, $before, $after, @steps) = @_;
+	$g->sql('a', "DELETE FROM t; INSERT INTO t SELECT string_to_table('$before', NULL)");
+	apart(map { s/\b([u-z])([u-z])\b/UPDATE t SET v = '$2' WHERE ctid = (SELECT min(ctid) FROM t WHERE v = '$1')/gr } @steps);
+	all_have(q{SELECT coalesce(string_agg(v, '' ORDER BY v), '') FROM t}, $after, $what);
+}
+
+updates('of two updates of one row, the earlier one stays', 'x', 'y', 'a: xy', 'b: xz');
+is($g->sql($_, 'SELECT conflict_type, lost_row, lost_origin FROM replp2p.conflicts WHERE is_loss'),
+	'update_deleted|{"v": "z"}|b', "the history of $_ has the other one") foreach $g->names;
+updates('each updates one of two equal rows', 'xx', 'yz', 'a: xy', 'b: xz');
+updates('both update two equal rows', 'xx', 'yy', map { "$_->[0]: UPDATE t SET v = '$_->[1]'" } [qw(a y)], [qw(b z)]);
+updates('what has built on the loser loses, too', 'x', 'u', 'a: xy', 'b: xz', 'b: BEGIN; zw; wx; COMMIT', 'b: xv', 'a: yu');
+updates('a delete of the loser leaves the winner', 'x', 'y', 'a: xy', 'b: xz', 'b: DELETE FROM t');
+updates('an earlier delete wins', 'x', '', 'a: DELETE FROM t', 'b: xz');
+updates('an earlier TRUNCATE wins', 'x', '', 'a: TRUNCATE t', 'b: xz', 'b: zw');
+is($g->sql($_, q{SELECT conflict_type FROM replp2p.conflicts WHERE lost_row = '{"v": "w"}'; SELECT replp2p.acknowledge_conflicts()}) =~ s/\n.*//sr,
+	'table_truncated', "and $_ keeps the row") foreach $g->names;
+updates('three nodes update one of two equal rows', 'xx', 'wy', 'c: xw', 'a: xy', 'b: xz', 'a > b', 'b > a');
+updates('or the only one, beside a row that looks like a new one', 'xz', 'wz', 'c: xw', 'a: xy', 'b: xz', 'a > b', 'b > a');
+
+$g->sql('a', q{DELETE FROM t; INSERT INTO t VALUES ('x'), ('z')});
+$g->sync;
+between_all('pause_apply');
+$g->sql($_->[0], "UPDATE t SET v = '$_->[1]' WHERE v = 'x'") foreach [qw(c w)], [qw(a y)], [qw(b z)];
+deliver('b', 'a');
+$g->restart('a', 'immediate');
+$g->up('a');
+between_all('resume_apply');
+all_have(q{SELECT string_agg(v, '' ORDER BY v) FROM t}, 'wz', 'a node still knows the loser after a crash');
+is($g->findings($_, 'conflicts'), '', "$_ warns of none of these") foreach $g->names;
+
+updates('an update wins against a later delete', 'x', 'y', 'a: xy', 'b: DELETE FROM t');
+is($g->sql('b', 'SELECT conflict_type, remote_row FROM replp2p.conflicts'), 'update_missing|{"v": "y"}', 'that is a conflict, too');
+ok($g->eventually('a', q{SELECT count(*) > 0 FROM replp2p.health() WHERE status = 'WARNING' AND detail ~ 'table public.t that have added a row'}),
+	'health() names the table');
 
 history('a TRUNCATE keeps later rows', 1, 2, 'a: TRUNCATE t', "b: $insert; $insert");
 history('but not those that a later delete can have meant', 1, 1, 'a: TRUNCATE t', "b: $insert; $insert", "b: $delete_one");
@@ -153,6 +190,7 @@ history('a TRUNCATE undoes the earlier rows of its transaction', 0, 0,
 
 # c has seen the TRUNCATE, and not the row that it has overruled.
 $g->sync;
+$g->set('a', 'replp2p.undelayed_stability', 'on');
 between_all('pause_apply');
 $g->sql('b', $insert);
 $g->sql('a', 'SET replp2p.ddl_lock = force; TRUNCATE t');
@@ -248,7 +286,14 @@ cmp_ok(rows_read('DELETE FROM large WHERE id < 0', 1000), '<=', 4 * 20000, 'and 
 $g->sql('a', 'CREATE INDEX ON large (id, flag); DELETE FROM large WHERE id = 1');
 rows_read('DELETE FROM large WHERE id = 2', 1);
 cmp_ok(rows_read('DELETE FROM large WHERE id > 18990', 10), '<=', 20, 'a useful index saves the scan');
+$g->sql('a', 'DROP INDEX large_id_flag_idx');
 $g->sync;
+my $read = q{SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relname = 'large'};
+my $read_before = $g->sql('a', $read);
+apart('a: UPDATE large SET id = -id WHERE id > 18000', 'b: UPDATE large SET id = id + 20000 WHERE id > 18000');
+all_have('SELECT count(*), min(id) FROM large WHERE id NOT BETWEEN 1 AND 18000', '990|-18990', 'many updates lose at once');
+$g->eventually('a', q{SELECT n_tup_del >= 2002 FROM pg_stat_user_tables WHERE relname = 'large'});
+cmp_ok($g->sql('a', $read) - $read_before, '<=', 12 * 20000, 'which costs a few scans');
 $g->same('large');
 
 #
@@ -292,6 +337,14 @@ foreach my $round ([ 2, 1000 ], [ 8, 1000 ], [ 40, 998 ])
 	$g->sync;
 	$g->same('t');
 }
+$g->sql('a', q{DELETE FROM t; INSERT INTO t SELECT i % 4 + 1 FROM generate_series(1, 6) i});
+my $update = "$PostgreSQL::Test::Utils::tmp_check/update.sql";
+append_to_file($update, "\\set k random(1, 4)\n\\set l random(1, 4)\nSELECT step(998, :k::text, :l::text);\n");
+$g->sync;
+is($g->succeeded(map { $g->pgbench($_, '-f', $update, '-c', 2, '-t', 100, '-R', 200, '--random-seed', $seed + $n++) } $g->names),
+	3, 'a storm of updates');
+all_have('SELECT count(*) FROM t', 6, 'neither adds nor loses a row');
+$g->same('t');
 $g->add_cluster('d');
 between_all('pause_apply');
 my @clients = map { $g->pgbench($_, '-f', $script, '-t', 100, '-D', 'values=40', '-D', 'ops=998', '--random-seed', $seed + $n++) } $g->names;

@@ -20,6 +20,8 @@ SQL
 
 my $id = 0;
 
+$g->last_writer_wins('t', 'emptied');
+
 # Run SQL on two nodes while they do not see each other's changes. Then exchange the changes.
 sub cross
 {

@@ -56,6 +56,7 @@ my $spilled = "SELECT pg_size_bytes(substring(detail FROM 'index, (.*) of indexe
 my $sell = 'UPDATE stock SET n = n + 1, m = m + 0.5';
 my $half = $ROUNDS / 2;
 
+$g->last_writer_wins('stock');    # increments then count after a delete that they have not seen
 $g->set('c', 'replp2p.unreachable_peers', 'a, b');
 $g->set($_, 'replp2p.unreachable_peers', 'c') foreach qw(a b);
 my $before = memory_mb('b');

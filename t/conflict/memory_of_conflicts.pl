@@ -34,7 +34,7 @@ $g->ddl_at_once(
 	a => q{INSERT INTO u SELECT i, i, repeat('x', 100000) FROM generate_series(1, 100) i},
 	b => 'INSERT INTO u SELECT -i, i FROM generate_series(1, 100) i');
 stays_small('displaced rows return', sub {
-	$g->sql('b', 'DELETE FROM u');
+	$g->sql('b', 'DELETE FROM u WHERE id < 0');
 	$g->eventually($_, 'SELECT count(*) = 100 FROM u WHERE id > 0') or die 'rows are missing' foreach $g->names;
 });
 stays_small('a row displaces many', sub {

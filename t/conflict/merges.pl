@@ -120,31 +120,31 @@ foreach my $order ([qw(a b c)], [qw(c b a)])
 
 	start();
 	cross($delete->($x), $add->($y, 5), $add->($z, 6));
-	row_is('n', 11, 'a row that survives a delete restarts from its newer increments');
+	row_is('n', '', 'newer ones bring no row back');
 
 	start();
-	cross($add->($x, 5), $delete->($y), $add->($z, 6));
-	row_is('n', 6, 'and has lost the older ones');
+	cross($add->($x, 5), $delete->($y), $add->($z, 6), $insert->($y, 2));
+	row_is('n', 2, 'and do not add to a new one');
 
 	$id++;
 	cross($insert->($x, 3), $insert->($y, 4), $insert->($z, 5));
-	row_is('n', 12, 'concurrent inserts add up');
+	row_is('n', 5, 'of concurrent inserts, the latest one counts');
 
 	start();
 	cross([ $x, 'DELETE FROM t WHERE id = ID; INSERT INTO t (id, n) VALUES (ID, 2)' ], $add->($y, 5));
-	row_is('n', 7, 'a re-insert, and an increment that is later');
+	row_is('n', 2, 'a re-insert, and an increment that is later');
 	start();
 	cross($add->($x, 5), [ $y, 'BEGIN; DELETE FROM t WHERE id = ID; INSERT INTO t (id, n) VALUES (ID, 2); COMMIT' ]);
 	row_is('n', 2, 'a re-insert, and an increment that is earlier');
 
 	start();
 	cross([ $x, 'UPDATE t SET id = id + 100000, n = n + 1 WHERE id = ID' ], $add->($y, 5));
-	row_is('n', 5, 'a key update is a delete of the old key');
+	row_is('n', '', 'a key update is a delete of the old key');
 	is($g->sql($_, "SELECT n FROM t WHERE id = $id + 100000"), 11, "and an insert of the new one, on $_") foreach $g->names;
 
 	start();
 	cross([ $x, 'TRUNCATE t' ], $add->($y, 5));
-	row_is('n', 5, 'a TRUNCATE is a delete of each row');
+	row_is('n', '', 'a TRUNCATE is a delete of each row');
 	$g->same('t');
 
 	start();
@@ -156,8 +156,8 @@ foreach my $order ([qw(a b c)], [qw(c b a)])
 	cross([ $x, "UPDATE t SET low = 71 WHERE id = ID" ], [ $y, "UPDATE t SET high = 0 WHERE id = ID" ], $delete->($z));
 	row_is('high, low', '', 'a delete that is later stands');
 	start();
-	cross($delete->($x), [ $y, "UPDATE t SET high = 6 WHERE id = ID" ], [ $z, "UPDATE t SET high = 3 WHERE id = ID" ]);
-	row_is('high', 6, 'one that is earlier takes no part');
+	cross($delete->($x), $insert->($x, 1), [ $y, "UPDATE t SET high = 6 WHERE id = ID" ]);
+	row_is('high', 0, 'an update of the deleted row takes no part');
 }
 $g->same('t', 'the same on all nodes');
 

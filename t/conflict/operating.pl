@@ -1,7 +1,6 @@
 # Conflicts and errors as an operator sees them: counters that count conflicts and nothing else, a
-# history of limited size, rows that lost and are restored, orphans of foreign keys, and changes
-# that a node cannot apply. These are shown, retried or skipped, while the changes of other origins
-# continue.
+# history of limited size, rows that lost and are restored, and changes that a node cannot apply.
+# These are shown, retried or skipped, while the changes of other origins continue.
 #
 # To make writes concurrent, the test pauses apply while the nodes write.
 use strict;
@@ -17,7 +16,6 @@ CREATE TABLE t (id int PRIMARY KEY, v text, j jsonb);
 CREATE TABLE other (id int PRIMARY KEY, v text);
 CREATE TABLE measured (id int PRIMARY KEY, n int);
 CREATE TABLE parent (id int PRIMARY KEY);
-CREATE TABLE child (id int PRIMARY KEY, parent int CONSTRAINT child_parent REFERENCES parent);
 SQL
 
 # Write on two nodes while they do not see each other's changes. Then exchange the changes.
@@ -74,7 +72,7 @@ is($g->sql($_, 'SELECT count(*) FROM replp2p.stat_conflicts'), 0,
 	"edits in turn are in no counter on $_") foreach $g->names;
 is($g->sql($_, 'SELECT count(*) FROM replp2p.conflicts'), 0, "nor in the history on $_") foreach $g->names;
 
-cross('a', "UPDATE t SET v = 'early', j = 'null'", 'b', "UPDATE t SET v = 'late'");
+cross('a', "UPDATE t SET v = 'early', j = 'null'", 'b', "UPDATE t SET v = 'late', j = NULL");
 is(counted($_, 't'), 'update_origin_differs 1', "a conflict is counted on $_") foreach $g->names;
 is($g->sql('a', "SELECT conflict_type || ' ' || relationship FROM replp2p.conflicts"),
 	'update_origin_differs concurrent', 'the history says how the two stood to one another');
@@ -94,9 +92,9 @@ is($g->sql('c', "SELECT v || ' ' || (j IS NULL)::text FROM t WHERE id = 1"), 'ea
 	'exactly as it was, a null of jsonb is no SQL NULL');
 is(counted($_, 't'), 'update_origin_differs 1', "that is no conflict on $_") foreach $g->names;
 
-cross('a', 'DELETE FROM t WHERE id = 1', 'b', "UPDATE t SET v = 'survivor' WHERE id = 1");
-is($g->sql('a', 'SELECT v FROM t'), 'survivor', 'an update overcomes an earlier delete');
-$g->sql('a', 'SELECT replp2p.revert_conflict(' . last_conflict('a', "conflict_type = 'update_deleted'") . ')');
+cross('a', 'DELETE FROM t WHERE id = 1', 'b', "DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (1, 'survivor')");
+is($g->sql('a', 'SELECT v FROM t'), 'survivor', 'an insert overcomes an earlier delete');
+$g->sql('a', 'SELECT replp2p.revert_conflict(' . last_conflict('a', 'lost_row IS NULL AND is_loss') . ')');
 $g->sync;
 $g->same('t', 'a delete that lost is done again');
 is($g->sql('c', 'SELECT count(*) FROM t'), 0, 'on all nodes');
@@ -168,18 +166,6 @@ $g->sql('c', 'SELECT replp2p.resume_apply()');
 (undef, undef, $warning) = $g->node('c')->psql('postgres', 'SELECT replp2p.pause_apply()');
 is($warning, '', 'and returns at once if there is none');
 $g->sql('c', 'SELECT replp2p.resume_apply()');
-
-#
-# Orphans
-#
-
-$g->sql('a', 'INSERT INTO parent VALUES (1), (2); INSERT INTO child VALUES (1, 1)');
-cross('a', 'DELETE FROM parent WHERE id = 2', 'b', 'INSERT INTO child VALUES (2, 2)');
-is($g->sql($_, "SELECT constraint_name, referencing, referenced, key, foreign_key FROM replp2p.fk_violations('child')"),
-	'child_parent|child|parent|{"id": 2}|{"parent": 2}', "a child whose parent went meanwhile is found on $_") foreach $g->names;
-$g->sql('c', 'INSERT INTO parent VALUES (2)');
-$g->sync;
-is($g->sql($_, 'SELECT count(*) FROM replp2p.fk_violations()'), 0, "once it has one, it is none on $_") foreach $g->names;
 
 #
 # A change that fails on one node: a column is missing there

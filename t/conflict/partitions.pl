@@ -14,7 +14,7 @@ my $TREE = "CREATE TABLE t ($COLUMNS, PRIMARY KEY (month, id)) PARTITION BY LIST
 	CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1);";
 # the columns are in another order
 my $LOOSE = 'CREATE TABLE t3 (gone int, n bigint NOT NULL, id int NOT NULL, month int NOT NULL); ALTER TABLE t3 DROP gone;';
-my $RULES = q{SELECT string_agg(concat_ws(':', relation, nullif(handler, 'last_writer_wins'), merges ->> 'n'), ' '
+my $RULES = q{SELECT string_agg(concat_ws(':', relation, nullif(handler, 'by_statement'), merges ->> 'n'), ' '
 	ORDER BY relation::text) FROM replp2p.tables};
 
 sub counter { return "SELECT replp2p.set_column_merge('$_[0]', 'n', 'counter');" }
@@ -59,7 +59,7 @@ cases([qw(a b)],
 		like(refusal($g, 'a', q{SELECT replp2p.set_column_merge('t41', 'n', 'none')}), qr/42P16.*follows.*"t4"/s,
 			'a partition cannot differ');
 		$g->sql('a', q{ALTER TABLE t DETACH PARTITION t1 CONCURRENTLY; SELECT replp2p.set_column_merge('t', 'n', 'none');
-			SELECT replp2p.set_conflict_handler('t', 'last_writer_wins'); CREATE TABLE t7 PARTITION OF t DEFAULT});
+			SELECT replp2p.set_conflict_handler('t', 'by_statement'); CREATE TABLE t7 PARTITION OF t DEFAULT});
 		rules_are($g, 't t1:vector_clock:counter t2 t3 t4 t41 t5 t51 t6 t7', 'only a detached table keeps removed rules');
 	},
 

@@ -132,7 +132,7 @@ $g->sql('a', "DELETE FROM t WHERE id = 2");
 ends('and stays away', '', '');
 $g->sql('a', "INSERT INTO t VALUES (1, 1, 1, 'x'), (2, 2, 2, 'y')");
 $g->sync;
-cross('a', "UPDATE t SET u = 7 WHERE id = 1", 'b', "UPDATE t SET u = 7 WHERE id = 2", 'c', "UPDATE t SET v = 'mine' WHERE id = 1");
+cross('a', "UPDATE t SET u = 7 WHERE id = 1", 'b', "UPDATE t SET u = 7 WHERE id = 2", 'c', "UPDATE t SET u = 1, v = 'mine' WHERE id = 1");
 ends('a displaced row is overwritten by who still saw it', '1mine 2y', '');
 cross('a', "UPDATE t SET u = 70 WHERE id = 1", 'b', "UPDATE t SET u = 70 WHERE id = 2");
 ends('displaced again', '2y', '1mine<2');

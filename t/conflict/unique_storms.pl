@@ -82,6 +82,9 @@ cases([qw(a b c)], { conf => "deadlock_timeout = 100ms\n" },
 			$g->none_stands_still($what);
 		}
 
+		# beside these displaced rows, apply judges only those that a write concerns
+		$g->write_at_once(map { $_->[0] => "INSERT INTO s SELECT $_->[1] + i, 100 + i, NULL, $_->[1] + i FROM generate_series(1, 600) i" }
+			  [ a => 1000 ], [ b => 2000 ]);
 		$g->unique_storms(
 			steps => "SELECT step(:op, :k, :l, :r);\n",
 			times => $steps,
@@ -93,7 +96,7 @@ cases([qw(a b c)], { conf => "deadlock_timeout = 100ms\n" },
 		my $rounds = 0;
 		while ($g->sql('b', "SELECT count(*) FROM s") > 0 && $rounds++ < 50)
 		{
-			$g->sql('b', 'DELETE FROM s');
+			$g->sql('b', 'DELETE FROM s WHERE tableoid > 0');
 			$g->sync;
 			$g->eventually('b', "SELECT (SELECT count(*) FROM replp2p.displaced) = 0 OR EXISTS (SELECT FROM s)");
 		}
@@ -147,7 +150,7 @@ cases([qw(a b c)], { conf => "deadlock_timeout = 100ms\n" },
 		$g->sql('a', $handlers{$_}) foreach @tables;
 		$g->sync;
 		ok($g->eventually($_, "SELECT count(*) = " . @tables . " FROM replp2p.tables
-			WHERE handler <> 'last_writer_wins' OR merges <> '{}'"),
+			WHERE handler <> 'by_statement' OR merges <> '{}'"),
 			"handlers on $_") or diag($g->sql($_, 'TABLE replp2p.tables')) foreach @nodes;
 
 		# Return the rows and the displaced rows of a table. The result has no versions of displaced rows,
@@ -205,6 +208,7 @@ cases([qw(a b c)], { conf => "deadlock_timeout = 100ms\n" },
 		my $seq_of = "SELECT stored_seq FROM replp2p.stat_log WHERE origin = '%s'";
 		$g->sql('a', "INSERT INTO kept SELECT i, 100 + i, i, i FROM generate_series(1, 4) i");
 		$g->sync;
+		$g->set('a', 'replp2p.undelayed_stability', 'on');
 		$g->sql_all('SELECT replp2p.pause_apply()');
 		$g->sql('c', "UPDATE kept SET n = 1 WHERE id = 1; INSERT INTO kept VALUES (5, 150, 5, 5), (6, 160, 6, 6)");
 		$g->sql('b', "UPDATE kept SET u = 150 WHERE id = 1; UPDATE kept SET u = 160 WHERE id = 2;
@@ -224,6 +228,7 @@ cases([qw(a b c)], { conf => "deadlock_timeout = 100ms\n" },
 		ok($g->eventually('a', 'SELECT EXISTS (SELECT FROM kept WHERE id = 6)'), 'displaced rows have been judged again');
 		is($g->sql('a', "SELECT string_agg(key ->> 'id', ' ') FROM replp2p.displaced"), '5', 'the other one stays displaced');
 		$g->sql('b', 'SELECT replp2p.resume_apply()');
+		$g->set('a', 'replp2p.undelayed_stability', undef);
 		settled('forgotten');
 		is($g->sql('c', "SELECT string_agg(id || ': ' || u, ', ' ORDER BY id) FROM kept"), '1: 150, 3: 103, 4: 104, 6: 160',
 			'the greater one stands');

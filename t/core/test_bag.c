@@ -73,6 +73,18 @@ test_bag_transaction_deletes_its_own_rows_first(void **state)
 }
 
 static void
+changes_draw(P2pBagChange changes[CHANGES], uint64_t deps[CHANGES][ORIGINS])
+{
+	for (uint32_t i = 0; i < CHANGES; i++)
+	{
+		for (int origin = 0; origin < ORIGINS; origin++)
+			deps[i][origin] = rand() % 2 == 0 ? 0 : (uint64_t) (rand() % (EACH + 1));
+		changes[i] = (P2pBagChange) {i / EACH, i % EACH + 1, deps[i], (uint32_t) (rand() % 3),
+									 (uint32_t) (rand() % 3)};
+	}
+}
+
+static void
 test_bag_matching_is_maximal(void **state)
 {
 	(void) state;
@@ -82,14 +94,34 @@ test_bag_matching_is_maximal(void **state)
 		P2pBagChange changes[CHANGES];
 		uint64_t deps[CHANGES][ORIGINS];
 
+		changes_draw(changes, deps);
+		assert_int_equal(survivors(changes, CHANGES), deficiency(changes));
+	}
+}
+
+static void
+test_bag_rival_frees_no_survivor(void **state)
+{
+	(void) state;
+	srand(2);
+	for (int round = 0; round < 2000; round++)
+	{
+		P2pBagChange changes[CHANGES];
+		uint64_t deps[CHANGES][ORIGINS];
+		uint32_t scratch[1 + 5 * CHANGES];
+		bool is_rival[CHANGES];
+
+		changes_draw(changes, deps);
+		p2p_bag_rivals(changes, CHANGES, scratch, is_rival);
 		for (uint32_t i = 0; i < CHANGES; i++)
 		{
-			for (int origin = 0; origin < ORIGINS; origin++)
-				deps[i][origin] = rand() % 2 == 0 ? 0 : (uint64_t) (rand() % (EACH + 1));
-			changes[i] = (P2pBagChange) {i / EACH, i % EACH + 1, deps[i], (uint32_t) (rand() % 3),
-										 (uint32_t) (rand() % 3)};
+			P2pBagChange whole = changes[i];
+			uint32_t left = survivors(changes, CHANGES);
+
+			changes[i] = p2p_bag_without(whole, 0, 1);
+			assert_int_equal(is_rival[i], whole.removed > 0 && survivors(changes, CHANGES) == left);
+			changes[i] = whole;
 		}
-		assert_int_equal(survivors(changes, CHANGES), deficiency(changes));
 	}
 }
 
@@ -99,6 +131,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_bag_transaction_deletes_its_own_rows_first),
 		cmocka_unit_test(test_bag_matching_is_maximal),
+		cmocka_unit_test(test_bag_rival_frees_no_survivor),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -538,6 +538,41 @@ test_body_load_is_an_insert_with_a_flag(void **state)
 	assert_false(item.is_loaded);
 }
 
+static void
+test_body_shape_and_upsert_belong_to_one_item(void **state)
+{
+	static const uint8_t shape[] = {0x02, 0x03};
+	static const P2pValue null = {.kind = P2P_VALUE_NULL};
+	Fixture *f = *state;
+	P2pItem item;
+
+	put_relation(&f->w, 0, 1);
+	put_begin(f, 42);
+	p2p_body_put_shaped(&f->w, 0, false, shape, sizeof shape);
+	p2p_body_put_value(&f->w, &null);
+	p2p_body_put_update(&f->w, 0, false);
+	p2p_body_put_value(&f->w, &null);
+	p2p_body_put_insert_of_kind(&f->w, 0, P2P_INSERT_UPDATES);
+	p2p_body_put_value(&f->w, &null);
+	p2p_body_put_insert_of_kind(&f->w, 0, P2P_INSERT_GIVES_WAY);
+	p2p_body_put_value(&f->w, &null);
+	p2p_body_put_insert(&f->w, 0);
+	p2p_body_put_value(&f->w, &null);
+	fixture_read(f);
+	expect(f, &item, P2P_TAG_RELATION);
+	expect(f, &item, P2P_TAG_BEGIN);
+	expect(f, &item, P2P_TAG_UPDATE);
+	assert_memory_equal(item.shape, shape, sizeof shape);
+	expect(f, &item, P2P_TAG_UPDATE);
+	assert_null(item.shape);
+	expect(f, &item, P2P_TAG_INSERT);
+	assert_int_equal(item.insert_kind, P2P_INSERT_UPDATES);
+	expect(f, &item, P2P_TAG_INSERT);
+	assert_int_equal(item.insert_kind, P2P_INSERT_GIVES_WAY);
+	expect(f, &item, P2P_TAG_INSERT);
+	assert_int_equal(item.insert_kind, P2P_INSERT_FAILS);
+}
+
 #define BODY_TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
 int
@@ -554,6 +589,7 @@ main(void)
 		BODY_TEST(test_body_widest_table_fits_the_memory),
 		BODY_TEST(test_body_hostile_bytes_do_no_harm),
 		BODY_TEST(test_body_load_is_an_insert_with_a_flag),
+		BODY_TEST(test_body_shape_and_upsert_belong_to_one_item),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -64,6 +64,40 @@ same(const P2pKeyVersion *a, const P2pKeyVersion *b)
 /* ---- each rule ---- */
 
 static void
+test_keyset_update_with_a_shape_loses_to_an_earlier_delete(void **)
+{
+	Room room;
+	P2pKeySet *set = room_open(&room);
+	P2pVector none = vector(0, 0, 0);
+	P2pKeyVersion deletion = key_version(P2P_OP_DELETE, 10, 0, 1, &none);
+	P2pKeyVersion update = key_version(P2P_OP_UPDATE, 20, 1, 1, &none);
+
+	update.has_shape = update.is_delta = true;
+	add(set, &deletion);
+	add(set, &update);
+	assert_true(same(p2p_keyset_winner(set), &deletion));
+	assert_false(p2p_keyset_counts(set, &update));
+}
+
+static void
+test_keyset_repeated_insert_counts_once(void **)
+{
+	Room room;
+	P2pKeySet *set = room_open(&room);
+	P2pVector none = vector(0, 0, 0);
+	P2pKeyVersion first = key_version(P2P_OP_INSERT, 10, 0, 1, &none);
+	P2pKeyVersion again = key_version(P2P_OP_INSERT, 20, 1, 1, &none);
+
+	first.is_initial = first.is_delta = again.is_initial = again.is_delta = true;
+	add(set, &first);
+	assert_true(p2p_keyset_counts(set, &first));
+	add(set, &again);
+	assert_false(p2p_keyset_counts(set, &first));
+	assert_true(p2p_keyset_counts(set, &again));
+	assert_true(same(p2p_keyset_repeated(set, &again, nullptr), &first));
+}
+
+static void
 test_keyset_that_is_empty_has_no_winner(void **unused)
 {
 	Room room;
@@ -892,6 +926,8 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_keyset_that_is_empty_has_no_winner),
+		cmocka_unit_test(test_keyset_update_with_a_shape_loses_to_an_earlier_delete),
+		cmocka_unit_test(test_keyset_repeated_insert_counts_once),
 		cmocka_unit_test(test_keyset_add_is_commutative),
 		cmocka_unit_test(test_keyset_add_is_idempotent),
 		cmocka_unit_test(test_keyset_add_refuses_when_full_and_changes_nothing),

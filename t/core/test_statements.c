@@ -83,7 +83,7 @@ shape_of(const P2pKeyVersion *update)
 }
 
 static bool
-differ(const P2pKeyVersion *a, const P2pKeyVersion *b, uint32_t column)
+differ(const P2pKeyVersion *a, const P2pKeyVersion *b, uint32_t column, void *)
 {
 	return payload_of(a)->row.values[column] != payload_of(b)->row.values[column];
 }
@@ -106,10 +106,10 @@ judge(const P2pKeyVersion *versions, uint32_t count, const P2pKeyVersion *viewer
 	const P2pKeyVersion *found[MAX_WRITES];
 	const P2pKeyVersion *sources[COLUMNS];
 	uint8_t scratch[MAX_WRITES];
-	P2pHeads heads = {&set,   found,  p2p_statements_heads(&set, found), COLUMNS, shape_of,
-					  differ, scratch};
+	P2pHeads heads = {&set,    found,  p2p_statements_heads(&set, found), COLUMNS, shape_of, differ,
+					  nullptr, scratch};
 	Result result = {.exists = found[0]->op != P2P_OP_DELETE,
-					 .may_have_lost = p2p_statements_merge(&heads, sources)};
+					 .may_have_lost = p2p_statements_merge(&heads, sources) != nullptr};
 
 	for (uint32_t c = 0; c < COLUMNS; c++)
 		result.row.values[c] = payload_of(sources[c])->row.values[c];
@@ -137,6 +137,7 @@ play(const Write *writes)
 							 .op = write->op,
 							 .deps = payload->deps.entries,
 							 .ndeps = payload->deps.count,
+							 .has_shape = write->op == P2P_OP_UPDATE,
 							 .payload = payload};
 		payload->row = run(write, count, judge(versions, count, &versions[count]).row);
 	}
@@ -312,7 +313,7 @@ test_statements_crossing_updates_rarely_mix_a_row(void **)
 		history_draw(seed, writes, pasts);
 		mixed += !is_reachable(play(writes).row, FIRST_ROW, writes, pasts, 0);
 	}
-	assert_in_range(mixed, 0, 0);
+	assert_int_equal(mixed, 0);
 }
 
 int

@@ -269,7 +269,7 @@ SELECT proname || '(' || coalesce((
 FROM pg_proc WHERE pronamespace = 'replp2p'::regnamespace AND NOT proname ^@ '_'
 SQL
 # not for users
-my $internal = qr/^(?:get_stat_|get_events|get_sequence|get_schema_turn|get_placements|get_partners|get_feeds|get_waiting_rows|guard_received_rows|get_dumped_settings|set_sequence|send_notification|(?:try_)?advisory_call|check_copied_row|may_see_conflicts|get_table_handlers|(?:node|group|publisher)_fingerprint|get_protocol_versions|bind_restored_setting|check_prerequisites|refuse_rewrite)/;
+my $internal = qr/^(?:get_stat_|get_lost_work|get_displaced_causes|get_events|get_sequence|get_schema_turn|get_placements|get_partners|get_feeds|get_waiting_rows|guard_received_rows|get_dumped_settings|set_sequence|send_notification|(?:try_)?advisory_call|check_copied_row|may_see_conflicts|unpack_row|get_table_handlers|(?:node|group|publisher)_fingerprint|get_protocol_versions|bind_restored_setting|check_prerequisites|refuse_rewrite)/;
 same_lists(\@there, \@functions, 'functions');
 
 # results
@@ -299,7 +299,7 @@ while ($views =~ /^### (\w+)\n(.*?)(?=^#|\z)/msg)
 }
 my %comments = map { split /\|/, $_, 2 } split /\n/, $node->safe_psql('app', <<'SQL');
 SELECT relname || '.' || attname, col_description(c.oid, attnum) FROM pg_class c JOIN pg_attribute ON attrelid = c.oid
-WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'v' AND relname <> 'member_names' AND attnum > 0
+WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'v' AND relname NOT IN ('member_names', 'visible_conflicts', 'lost_work_history') AND attnum > 0
 SQL
 same_lists([ keys %comments ], [ keys %described ], 'columns of views');
 is_deeply(\%comments, \%described, 'each column of a view has its description as its comment');
@@ -339,7 +339,8 @@ my @user = $settings =~ /^\| `(replp2p\.\w+)` .*\(any user\) \|$/mg;
 # without settings that exist only in test builds
 my @rows = map { [ split /\|/, $_, -1 ] } split /\n/, $node->safe_psql('app', <<'SQL');
 SELECT name, boot_val, unit, context FROM pg_settings
-WHERE name LIKE 'replp2p.%' AND name NOT IN ('replp2p.crash_point', 'replp2p.raw_stamps', 'replp2p.unchecked_values', 'replp2p.eager_workers')
+WHERE name LIKE 'replp2p.%' AND name NOT IN ('replp2p.crash_point', 'replp2p.raw_stamps', 'replp2p.undelayed_stability',
+	'replp2p.unchecked_values', 'replp2p.eager_workers')
 SQL
 same_lists([ map { $_->[0] } @rows ], [ keys %defaults ], 'settings');
 foreach my $row (@rows)

@@ -122,7 +122,7 @@ my @cases = (
 		$hq->ddl_at_once(a => q{INSERT INTO login VALUES ('eu', 1, 'ann')}, b => q{INSERT INTO login VALUES ('us', 2, 'ann')});
 		waits($shop, 'login', '{"id": "1", "region": "eu"} unsettled', 'its key waits');
 		arrives($shop, 'login', 'none', 'without a row');
-		$hq->sql('b', q{DELETE FROM login});
+		$hq->sql('b', q{DELETE FROM login WHERE id = 2});
 		arrives($shop, 'login', '(eu,1,ann)', 'a change outside of the filter brings it back');
 		waits($shop, 'login', 'none', 'and nothing waits');
 	},

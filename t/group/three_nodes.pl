@@ -198,6 +198,7 @@ subtest 'three operations cross on one key' => sub {
 		}
 	}
 
+	$g->last_writer_wins('crossed');
 	$g->sql('b', "INSERT INTO crossed SELECT i, 'start', 0, repeat('z', 20000) FROM generate_series(1, $key) i");
 	$g->sync;
 	$g->sql_all('SELECT replp2p.pause_apply()');

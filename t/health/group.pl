@@ -129,11 +129,12 @@ $g->sql('b', "SELECT replp2p.pause_apply()");
 foreach my $name ('a', 'b')
 {
 	$g->sql($name, "INSERT INTO person VALUES (ascii('$name'), 'one\@example.com')");
-	$g->sql($name, "UPDATE t SET v = '$name' WHERE id BETWEEN 2 AND 5");
+	$g->sql($name, "UPDATE t SET v = v || '$name' WHERE id BETWEEN 2 AND 5");
+	$g->sql($name, "UPDATE t SET v = '$name' WHERE id > 5");    # as on one server, so they do not count
 }
 $g->sql($_, "SELECT replp2p.resume_apply()") foreach 'a', 'b';
 $g->sync;
-ok($g->eventually($_, "SELECT count(*) = 1 FROM replp2p.health() WHERE check_name = 'displaced_rows' AND status = 'WARNING' AND detail ~ ': 1 '"),
+ok($g->eventually($_, "SELECT count(*) = 1 FROM replp2p.health() WHERE check_name = 'displaced_rows' AND status = 'WARNING' AND detail ~ 'person: 1\\M'"),
 	"$_ shows once that a row is displaced") foreach $g->names;
 ok($g->eventually('h', "SELECT count(*) = 1 FROM replp2p.health() WHERE check_name = 'conflicts' AND detail ~ 'last hour: 5'"),
 	'and that there are many conflicts');

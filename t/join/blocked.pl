@@ -59,8 +59,7 @@ cases([],
 			'a row that references nothing blocks no join, and is listed');
 		is($g->schema('b'), $g->schema('a'), 'the schema is the same, so the foreign key is valid');
 		like($g->findings('b', 'orphans'), qr/child\.child_parent_fkey/, 'health() names the foreign key');
-		ok($g->eventually('a', q{SELECT count(*) = 1 FROM replp2p.health() WHERE check_name = 'orphans' AND node_name = 'b'
-			AND status = 'WARNING'}), 'also on the other node');
+		like($g->findings('a', 'orphans'), qr/child\.child_parent_fkey/, 'the other node has found it without being asked');
 		$g->sql('a', 'DELETE FROM child');
 		$g->sync;
 		is($g->sql('b', 'SELECT count(*) FROM replp2p.fk_violations()'), 0, 'the row is corrected');

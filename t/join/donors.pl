@@ -216,7 +216,7 @@ like($log, qr/resuming the join: [1-9]/, 'the join went on');
 unlike($log, qr/restarting the join/, 'and did not restart from the beginning');
 like($log, qr/copying table "emptied" from the sponsor instead/, 'what was truncated is copied from the sponsor');
 is( $g->sql('e', "SELECT count(*) FILTER (WHERE v = 'old c'), count(*) FILTER (WHERE v = 'new b'), count(*) FILTER (WHERE v = 'new c') FROM $_"),
-	'0|60|50', "older writes lose to rows of $_ that were copied, newer ones win") foreach 'wide', 'other';
+	'0|50|40', "older writes lose to rows of $_ that were copied, and newer ones to deletes") foreach 'wide', 'other';
 
 #
 # The other donor is killed.

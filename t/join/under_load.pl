@@ -42,6 +42,7 @@ CREATE TABLE emptied (id int PRIMARY KEY, v text);
 SQL
 $g->add_cluster($_, @conf) foreach qw(b c d);
 $g->join('b', 'a');
+$g->last_writer_wins('crossed', 'emptied');
 
 # Rows from :base + 1 to :base + 1000, which no other node writes.
 my $own_script = "$PostgreSQL::Test::Utils::tmp_check/own.sql";
@@ -237,6 +238,7 @@ $g->set('a', 'log_min_messages', undef);
 # except c know both. e copies from c, which does not know y, and is the only one that still has x
 # in its log.
 my $x_key = 1000001;
+$g->set('a', 'replp2p.undelayed_stability', 'on');
 $g->sql('a', "INSERT INTO crossed VALUES ($x_key, 'start')");
 $g->sync;
 $g->sql('b', 'SELECT replp2p.pause_apply()');

@@ -37,7 +37,7 @@ $g->sql('a', $_) foreach
 	"SELECT replp2p.set_column_merge('merged', 'lo', 'min')",
 	"SELECT replp2p.set_column_merge('summed', 'n', 'counter')";
 $g->sync;
-$g->eventually($_, "SELECT count(*) = 4 FROM replp2p.tables WHERE handler <> 'last_writer_wins' OR merges <> '{}'") foreach $g->names;
+$g->eventually($_, "SELECT count(*) = 4 FROM replp2p.tables WHERE handler <> 'by_statement' OR merges <> '{}'") foreach $g->names;
 $g->sql('a', <<'SQL');
 INSERT INTO plain SELECT i, i, 's' FROM generate_series(1, 9) i;
 INSERT INTO plain VALUES (21, 21, 's'), (22, 22, 's');
@@ -274,8 +274,8 @@ ends('c is back', \@nodes,
 	plain => '2 100 b, 4 200 a, 5 500 C, 7 700 a, 11 600 d, 12 900 c, 22 20 b | displaced 1 100 a, 6 600 C, 9 900 a, 10 900 b, 21 20 a',
 	kept => '1 d, 2 b, 3 late, 4 settled, 5 b | siblings 1 c C, 1 d d+, 2 c C, 2 a a, 2 b b+, 3 a a, 3 b delete, 3 c late+, 5 a a, 5 b b+',
 	made => '1 ((a>b)>C), 2 (C>d), 3 ((a>b)>late)',
-	merged => '1 1111111 20 30, 2 7 0 100, 3 3 0 100',
-	summed => '1 50 1108, 2 2 1010, 3 300 1, 4 4 0, 6 500 1, 8 700 1001, 22 20 1 | displaced 5 500 1, 7 700 1, 21 20 1');
+	merged => '1 1111111 20 30, 3 3 0 100',
+	summed => '1 50 1108, 2 100 1010, 3 300 1, 4 4 0, 6 500 1, 8 700 1001, 22 20 1 | displaced 5 500 1, 7 700 1, 21 20 1');
 
 # Unique values become free.
 $g->sql('c', 'DELETE FROM plain WHERE id = 12; DELETE FROM summed WHERE id = 6');
@@ -285,7 +285,7 @@ $g->sync;
 ends('places are free', \@nodes,
 	plain => '1 100 a, 4 200 a, 5 500 C, 6 600 C, 7 700 a, 10 900 b, 21 20 a | displaced 9 900 a',
 	kept => '1 settled, 2 settled, 3 settled, 4 settled, 5 settled',
-	summed => '1 50 1108, 2 2 1010, 3 300 1, 4 4 0, 5 500 1, 7 700 1, 21 20 1');
+	summed => '1 50 1108, 2 100 1010, 3 300 1, 4 4 0, 5 500 1, 7 700 1, 21 20 1');
 
 # c and d write without seeing each other's changes.
 $g->sql_all('SELECT replp2p.pause_apply()');
@@ -309,7 +309,7 @@ ends('c and d', \@nodes,
 	plain => '4 1000 d, 5 500 C, 6 600 C, 7 700 a, 10 900 b, 21 20 a | displaced 1 1000 c, 9 900 a',
 	kept => '1 d, 2 settled, 3 settled, 4 settled, 5 settled | siblings 1 c c, 1 d d+',
 	made => '1 (c>d), 2 (C>d), 3 ((a>b)>late)',
-	merged => '1 1111114 2 30, 2 7 0 100, 3 3 0 100',
+	merged => '1 1111114 2 30, 3 3 0 100',
 	summed => '2 1000 1012, 3 300 1, 4 4 0, 5 500 1, 7 700 1, 21 20 1 | displaced 1 1000 1109');
 $g->sql('d', 'DELETE FROM plain WHERE id = 10; DELETE FROM summed WHERE id = 2');
 $g->sql('c', 'UPDATE plain SET u = 4 WHERE id = 4');

@@ -135,7 +135,7 @@ my $members = "SELECT string_agg(node_name || ' ' || status || ' ' || dsn, ', ' 
 my $dsn = $g->dsn_of('h');
 $g->sql('h', "SELECT replp2p.set_node_dsn('h', '$dsn connect_timeout=$_')") foreach 7, 8;
 $g->sql('a', "SELECT replp2p.set_conflict_handler('t', 'vector_clock')");
-$g->sql('a', "SELECT replp2p.set_conflict_handler('t', 'last_writer_wins')");
+$g->sql('a', "SELECT replp2p.set_conflict_handler('t', 'by_statement')");
 $g->sync;
 my %members = map { $_ => $g->sql($_, $members) } @honest;
 
@@ -200,7 +200,7 @@ refused(
 	[ 'a row whose key was none', "relation public named !id:text\nupdate_old 0 n t:x", qr/.*no value for a column of the key/ ]);
 is($g->sql($_, "SELECT count(*) FROM pg_roles WHERE rolname = 'mallory'"), 0, "$_: mallory is nobody") foreach @honest;
 is($g->sql($_, $members), $members{$_}, "$_: the members are as before") foreach @honest;
-is($g->sql($_, "SELECT handler FROM replp2p.tables WHERE relation = 't'::regclass"), 'last_writer_wins', "$_: so is the handler") foreach @honest;
+is($g->sql($_, "SELECT handler FROM replp2p.tables WHERE relation = 't'::regclass"), 'by_statement', "$_: so is the handler") foreach @honest;
 my $skipped = $g->sql('a', "SELECT min(id) FROM replp2p.conflict_history WHERE relation = 'pg_authid'::regclass");
 my (undef, undef, $error) = $g->node('a')->psql('postgres', "SELECT replp2p.revert_conflict($skipped)");
 like($error, qr/cannot write to table "pg_authid"/, 'what was refused cannot be brought back');
@@ -253,7 +253,7 @@ foreach my $name (@honest)
 	is("@calls", '', "$name has called no function of eve");
 	$g->sql($name, 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
 }
-$g->sql('a', "SELECT replp2p.set_conflict_handler('t', 'last_writer_wins')");
+$g->sql('a', "SELECT replp2p.set_conflict_handler('t', 'by_statement')");
 
 #
 # A change that is refused, until h is evicted. Before that, h makes a counter of a text.

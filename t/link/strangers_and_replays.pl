@@ -370,6 +370,7 @@ WHERE pronamespace = 'replp2p'::regnamespace AND has_function_privilege('nobody'
 	AND proname NOT IN ('is_ready', 'is_leader', 'node_fingerprint', 'group_fingerprint', 'get_protocol_versions', 'current_token', 'wait_for_token', 'wait_for_replication',
 		'refuse_rewrite', 'next_id',
 		'may_see_conflicts',	-- says only what its caller may see
+		'unpack_row',	-- reads only its argument: sql/10_conflicts.sql
 		'get_sequence_limit',	-- all users may read pg_sequence
 		'get_sequences', 'set_sequence',	-- judge their caller: sql/11_sequences.sql
 		'advisory_call', 'try_advisory_call',	-- need the right to the server's function: t/locks/advisory.pl
@@ -377,10 +378,13 @@ WHERE pronamespace = 'replp2p'::regnamespace AND has_function_privilege('nobody'
 		'check_copied_row',	-- only for COPY: t/values/unreadable.pl
 		'feed', 'guard_received_rows',	-- only for partners, and as a trigger: t/feeds/hostile.pl
 		'get_table_handlers', 'get_placements', 'get_dumped_settings',	-- say of tables no more than pg_class does
+		'get_displaced_causes', 'get_lost_work',	-- read replp2p.displaced with the caller's rights
+		'restore_lost_work', 'move_lost_work', 'discard_lost_work', 'discard_displaced',	-- judge their caller: t/conflict/lost_work.pl
 		'revert_conflict', 'fk_violations')	-- judge their caller: sql/10_*
 SQL
 foreach my $view (split /\n/, $g->sql('a', <<'SQL'))
-SELECT c.oid::regclass FROM pg_class c WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'v' ORDER BY 1::text
+SELECT c.oid::regclass FROM pg_class c WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'v'
+	AND relname <> 'visible_conflicts' ORDER BY 1::text
 SQL
 {
 	is(as_watcher("TABLE $view"), 0, "pg_monitor reads $view");

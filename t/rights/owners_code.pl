@@ -201,7 +201,7 @@ $g->sql('a', 'INSERT INTO m.t_displaced VALUES (1, 7)');
 mallory('b', 'INSERT INTO m.t_displaced VALUES (2, 7)');
 $g->sql_all('SELECT replp2p.resume_apply()');
 $g->sync;
-mallory('a', 'DELETE FROM m.t_displaced');
+mallory('a', 'DELETE FROM m.t_displaced WHERE id = 2');
 ok($g->wait_until(sub { mallory('b', 'SELECT id FROM m.t_displaced') eq '1' }), 'a displaced row comes back');
 is(run_as('displaced', 'replp2p apply'), 'mallory', 'which runs code of the owner as the owner');
 is_plain('displaced: the owner stays an ordinary user');
@@ -221,7 +221,7 @@ $g->sql('a', 'INSERT INTO m.t_followed VALUES (1, 7, 5)');
 mallory('b', 'INSERT INTO m.t_followed VALUES (2, 7, 7)');
 $g->sql_all('SELECT replp2p.resume_apply()');
 $g->sync;
-mallory('b', 'BEGIN; DELETE FROM m.t_followed; INSERT INTO m.t_followed VALUES (1, 7, 20); COMMIT');
+mallory('b', 'BEGIN; DELETE FROM m.t_followed WHERE id = 2; INSERT INTO m.t_followed VALUES (1, 7, 20); COMMIT');
 ok($g->wait_until(sub { mallory('b', 'SELECT n FROM m.t_followed') eq '25' }), 'a row is added to a displaced one');
 is(run_as('followed', 'replp2p apply'), 'mallory', 'which runs code of the owner as the owner');
 is_plain('followed: the owner stays an ordinary user');
@@ -346,7 +346,7 @@ $g->sql('a', 'GRANT USAGE ON SCHEMA replp2p TO mallory; GRANT EXECUTE ON FUNCTIO
 mallory('a', "SELECT replp2p.set_conflict_handler('m.ledger', 'vector_clock')");
 ok($g->eventually('b', "SELECT relation = 'replp2p.handler_changes' AND error_message ~ '^table \"m.ledger\" has different owners' FROM replp2p.failed_changes"),
 	'a change of its conflict handler fails, too');
-is(handler('m.ledger'), 'last_writer_wins', 'and does not take effect');
+is(handler('m.ledger'), 'by_statement', 'and does not take effect');
 $g->sql('b', 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
 mallory('a', 'INSERT INTO m.ledger VALUES (2, 999)');
 ok($g->eventually('b', "SELECT operation = 'INSERT' AND error_detail LIKE '%\"victim\" here, and to role \"mallory\" there.' FROM replp2p.failed_changes"),
@@ -359,7 +359,7 @@ $g->set('b', 'replp2p.allow_different_owners', undef);
 mallory('a', "CREATE TABLE m.later (id int PRIMARY KEY); SELECT replp2p.set_conflict_handler('m.later', 'vector_clock')");
 $g->sync;
 $g->sql('b', 'CREATE TABLE m.later (id int PRIMARY KEY); ALTER TABLE m.later OWNER TO victim');
-is(handler('m.later'), 'last_writer_wins', 'nor does it if the table is created here later, by another role');
+is(handler('m.later'), 'by_statement', 'nor does it if the table is created here later, by another role');
 $g->sql('b', 'ALTER TABLE m.later OWNER TO mallory');
 is(handler('m.later'), 'vector_clock', 'it does once the owners are the same');
 $g->sql('a', 'SET replp2p.replicate_roles = off; ALTER ROLE mallory RENAME TO mallet; ALTER TABLE m.ledger OWNER TO victim; INSERT INTO m.ledger VALUES (3, 3)');

@@ -149,6 +149,7 @@ cases([qw(a b)],
 		$g->ready('c');
 		is($g->sql('c', 'TABLE u ORDER BY v LIMIT 2'), "a|2\nA|100", 'so has the new node');
 
+		$g->last_writer_wins('u');
 		$g->ddl_at_once(a => 'DELETE FROM u WHERE v = 2', b => 'UPDATE u SET v = 3 WHERE v = 2');
 		$g->sql('b', q{SELECT replp2p.revert_conflict(max(id)) FROM replp2p.conflicts});
 		is($g->sql('b', 'TABLE u ORDER BY v LIMIT 1'), 'A|100', 'revert_conflict() deletes only its own row');

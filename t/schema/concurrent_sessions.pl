@@ -183,7 +183,7 @@ cases([qw(a b c)], { conf => $LEADER_CONF },
 			$g->write_at_once(a => q{INSERT INTO d VALUES (1, 1, '(x,y)')}, b => q{INSERT INTO d VALUES (2, 1, '(x,y)')});
 			$g->sync;
 		}, 'ALTER TYPE e.pair DROP ATTRIBUTE x, ADD ATTRIBUTE z text');
-		$g->sql('b', 'DELETE FROM d');
+		$g->sql('b', 'DELETE FROM d WHERE id = 2');
 		ok($g->eventually($_, q{SELECT count(*) = 1 FROM d WHERE id = 1 AND p::text = '(y,)'}),
 			"a row that was displaced in a new table is converted on $_")
 		  foreach qw(a b);

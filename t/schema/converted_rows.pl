@@ -201,7 +201,7 @@ cases([qw(a b)],
 		eval { $one->query('COMMIT'); $two->query('SELECT 1') };
 		eval { $_->quit } for $one, $two;
 		$g->sync;
-		$g->sql('a', 'DELETE FROM m.u');
+		$g->sql('a', 'DELETE FROM m.u WHERE id = 2');
 		ok($g->eventually($_, q{SELECT count(*) = 1 FROM m.u WHERE id = 1 AND other = 'y'}),
 			"the displaced row returns with the new label on $_")
 		  foreach qw(a b);

@@ -84,6 +84,7 @@ $g->sql('c', 'ALTER TABLE merged DROP n');
 $g->sql_all('SELECT replp2p.resume_apply()');
 $g->sync;
 everywhere('TABLE merged', '1|c', 'the row keeps its version when the column is dropped');
+like($g->findings('c', 'equality'), qr/public\.merged/, 'c has merged without that column, and says so');
 
 $g->ddl('ALTER TABLE merged ADD n int NOT NULL DEFAULT 0');
 cross([ 'a', 'UPDATE merged SET n = n + 1' ], [ 'b', 'UPDATE merged SET n = n + 10' ]);
@@ -94,6 +95,7 @@ goes_on('after a restart');
 everywhere('SELECT count(*) FROM replp2p.table_handlers', 0, 'the merges are forgotten');
 $g->ddl('ALTER TABLE merged ALTER n TYPE bigint');
 goes_on('a rewrite');
+$g->ddl('DROP TABLE merged');
 
 # One node makes a column a counter, while another one gives it a type that cannot have one.
 $g->ddl('CREATE TABLE retyped (id int PRIMARY KEY, n int NOT NULL)');
@@ -150,7 +152,7 @@ $g->ddl('DROP TABLE note CASCADE');
 $g->ddl(<<'SQL');
 CREATE SCHEMA d;
 CREATE TABLE d.parent (id int PRIMARY KEY);
-CREATE TABLE d.child (id int PRIMARY KEY, parent int CONSTRAINT has_parent REFERENCES d.parent);
+CREATE TABLE d.child (id int, parent int CONSTRAINT has_parent REFERENCES d.parent);
 CREATE TABLE d.claim (id int PRIMARY KEY, u int UNIQUE);
 CREATE TABLE d.clocked (id int PRIMARY KEY, v text);
 CREATE TABLE d.checked (id int PRIMARY KEY, v int);
@@ -185,7 +187,7 @@ my @naming = split /\n/, $g->sql('b', <<'SQL');
 SELECT relname FROM pg_class c JOIN pg_attribute ON attrelid = c.oid AND attname = 'relation'
 WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'r'
 	AND relname NOT IN ('conflict_history', 'failed_transactions', 'skipped_changes', 'join_tables', 'join_pieces', 'table_changes',
-		'owed_values', 'sent_values', 'closed_tables', 'led_sequences')
+		'owed_values', 'sent_values', 'closed_tables', 'led_sequences', 'void_steps', 'exemptions')
 ORDER BY 1
 SQL
 ok($g->eventually('b', "SELECT count(*) > 0 FROM replp2p.$_"), "$_ has a row") foreach @naming;

@@ -102,7 +102,7 @@ cmp_ok($g->sql('a', q{SELECT count(*) FROM replp2p.displaced WHERE relation = 'k
 stir($_, 1) foreach $g->names;
 $g->sync;
 settled($_, 'after further changes') foreach @tables;
-$g->sql('a', 'DELETE FROM kept');
+$g->sql('a', 'DELETE FROM kept WHERE tableoid > 0');
 $g->sync;
 settled('kept', 'when displaced rows are back');
 

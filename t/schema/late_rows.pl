@@ -126,7 +126,7 @@ my @kinds = (
 	[ 'exclusion'          => q{INSERT INTO %s VALUES (6, 'five', 27), (7, 'six', 33); ALTER TABLE %1$s ADD EXCLUDE USING gist (int4range(n, n + 5) WITH &&)}, '3,new,30' ],
 	[ 'validated check'    => 'ALTER TABLE %s ADD CONSTRAINT small CHECK (n < 25) NOT VALID; ALTER TABLE %1$s VALIDATE CONSTRAINT small', '3,new,30' ],
 	[ 'foreign key'        => 'ALTER TABLE %s ADD FOREIGN KEY (n) REFERENCES %1$s_parent', '3,new,30', undef,
-		'CREATE TABLE %s_parent (id int PRIMARY KEY); INSERT INTO %1$s_parent VALUES (10), (15), (20)' ],
+		'CREATE TABLE %s_parent (id int PRIMARY KEY); INSERT INTO %1$s_parent VALUES (10), (15), (20), (30)' ],
 	[ 'rename table'       => 'ALTER TABLE %s RENAME TO %1$s_new',                     '3,new,30', '%s_new' ],
 	[ 'move table'         => 'ALTER TABLE %s SET SCHEMA other',                       '3,new,30', 'other.%s' ],
 	[ 'drop and create'    => 'DROP TABLE %s; CREATE TABLE %1$s (id int PRIMARY KEY)', '' ],
@@ -230,11 +230,13 @@ foreach my $case (grep { $_->{kind} eq 'new partition' } @cases)
 	is($g->sql($_, "SELECT count(*) FROM $case->{table} WHERE id IN (3, 4)"), 2, "new partition on $case->{at}: $_ finds the rows") foreach $g->names;
 }
 
-# Rows that violate a constraint stay, and it holds for new rows. When they are corrected, it is valid again.
+# Rows that violate NOT NULL stay, and it holds for new rows. When they are corrected, it is valid again.
 foreach my $at ('a', 'b')
 {
 	$g->same($_, "change on $at: $_ is the same") foreach "strict_$at", "child_$at", "split_$at", "mother_$at";
-	is($g->sql('a', "SELECT count(*) FROM strict_$at, child_$at, split_$at"), 1, "change on $at: all rows are there");
+	is($g->sql('a', "SELECT count(*) FROM strict_$at"), 1, "change on $at: the row with a NULL is there");
+	is($g->sql($_, "SELECT count(*) FROM replp2p.displaced WHERE relation::text IN ('child_$at', 'split_all_$at')"), 2,
+		"change on $at: the orphans are displaced on $_") foreach $g->names;
 	foreach my $name ($g->names)
 	{
 		isnt($g->node($name)->psql('postgres', "INSERT INTO strict_$at VALUES (2)"), 0, "change on $at: $name takes no other NULL");
@@ -244,15 +246,15 @@ foreach my $at ('a', 'b')
 SELECT string_agg(concat(conname, obj_description(oid, 'pg_constraint')), ' ') FROM pg_constraint
 WHERE contype = 'f' AND conrelid = 'split_$'::regclass
 SQL
-		is($g->sql($name, of($at, <<'SQL')), of($at, 'gone_$ last_writer_wins, ruled_new_$ vector_clock {"w": "max"}'), "change on $at: $name has the handler");
+		is($g->sql($name, of($at, <<'SQL')), of($at, 'gone_$ by_statement, ruled_new_$ vector_clock {"w": "max"}'), "change on $at: $name has the handler");
 SELECT string_agg(concat_ws(' ', relation, handler, merges), ', ' ORDER BY relation::text) FROM replp2p.tables
 WHERE relation::text IN ('ruled_new_$', 'gone_$')
 SQL
 	}
 }
 $g->sql('a', q{ALTER TABLE shown RENAME u TO number; ALTER TABLE shown RENAME v TO w; ALTER TYPE hue RENAME VALUE 'red' TO 'rose';
-	ALTER TYPE spot ADD ATTRIBUTE y int; ALTER TABLE shown DROP gone; ALTER TABLE shown ADD gone int DEFAULT 6; DELETE FROM shown});
-$g->sql('a', join ';', map { "UPDATE strict_$_ SET v = 'corrected'; UPDATE child_$_ SET mother = 2; UPDATE split_$_ SET mother = 2" } 'a', 'b');
+	ALTER TYPE spot ADD ATTRIBUTE y int; ALTER TABLE shown DROP gone; ALTER TABLE shown ADD gone int DEFAULT 6; DELETE FROM shown WHERE tableoid > 0});
+$g->sql('a', join ';', map { "UPDATE strict_$_ SET v = 'corrected'; INSERT INTO mother_$_ VALUES (1)" } 'a', 'b');
 $g->sync;
 foreach my $at ('a', 'b')
 {
@@ -262,7 +264,7 @@ foreach my $at ('a', 'b')
 			AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'n' AND NOT convalidated)"),
 			"change on $at: $name has NOT NULL again");
 		ok($g->eventually($name, "SELECT convalidated FROM pg_constraint WHERE conrelid = 'child_$at'::regclass AND contype = 'f'"),
-			"change on $at: the foreign key is valid again on $name");
+			"change on $at: the foreign key is valid on $name");
 	}
 }
 
@@ -283,7 +285,7 @@ $g->sql('a', "INSERT INTO retyped VALUES ('1', 99, 0); INSERT INTO rekeyed VALUE
 $g->sync;
 $g->sql('a', "DELETE FROM retyped WHERE id = '1'; DELETE FROM rekeyed WHERE v = 100");
 $g->sync;
-$g->sql('a', 'DELETE FROM retyped; DELETE FROM rekeyed');
+$g->sql('a', 'DELETE FROM retyped WHERE tableoid > 0; DELETE FROM rekeyed WHERE tableoid > 0');
 ok($g->eventually($_, <<'SQL', '3 30 300 | none'), "a row that was written over stays away, and another returns: $_") foreach $g->names;
 SELECT (SELECT string_agg(concat_ws(' ', id, u, v), ', ') FROM retyped) || ' | ' ||
 	(SELECT CASE count(*) WHEN 0 THEN 'none' ELSE string_agg(concat_ws(' ', id, u, v), ', ') END FROM rekeyed)

@@ -223,6 +223,10 @@ cases([qw(a b)],
 		my ($g) = @_;
 		my $count = q{SELECT count(*) FROM replp2p.conflicts WHERE message LIKE 'public.many%'};
 
+		# a hundred conflicts prune the history
+		my $prune = sub { $g->ddl_at_once(map { $_ => "INSERT INTO rivals SELECT generate_series(1, 200), '$_'" } qw(a b)); $g->ddl('DELETE FROM rivals') };
+
+		$g->ddl('CREATE TABLE rivals (id int PRIMARY KEY, v text)');
 		$g->ddl("$ROWS; CREATE TABLE many_dropped (id int PRIMARY KEY); CREATE TABLE many_truncated (id int PRIMARY KEY);
 			CREATE TABLE many_without_key (id int)");
 		$g->set($_, 'replp2p.conflict_history_rows', 0) foreach $g->names;
@@ -234,17 +238,14 @@ SQL
 		$g->sql('a', q{UPDATE replp2p.conflict_history SET detected_at = now() - interval '2 days'});
 		$g->restart('a', 'immediate');
 		$g->up('a');
-		# each conflict prunes the history
-		$g->write_at_once(a => 'UPDATE t SET n = 1', b => 'UPDATE t SET n = 2');
-		$g->sync;
+		$prune->();
 		foreach my $name ($g->names)
 		{
 			is($g->sql($name, $count =~ s/count\(\*\)/$&, count(DISTINCT message || lost_row)/r), '9000|9000', "$name has each row once");
 			like($g->findings($name, 'conflicts'), qr/many_dropped .*: 3000; .*many_truncated .*: 3000; .*many_without_key .*: 3000\b/, 'health() counts them');
 		}
 		$g->sql_all('SELECT replp2p.acknowledge_conflicts()');
-		$g->write_at_once(a => 'UPDATE t SET n = 1', b => 'UPDATE t SET n = 2');
-		$g->sync;
+		$prune->();
 		is($g->sql($_, $count), 0, "then they expire on $_") foreach $g->names;
 		$g->set($_, 'replp2p.conflict_history_rows', undef) foreach $g->names;
 		$g->set($_, 'replp2p.conflict_history_days', undef) foreach $g->names;

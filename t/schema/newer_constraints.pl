@@ -23,7 +23,7 @@ sub differing_objects
 }
 
 # Each row has a definition, the table that gets a late row with the value $late, and a command that this row violates.
-# The tables are in the schemas s1, s2 and so on.
+# A fourth element says that the row is displaced. The tables are in the schemas s1, s2 and so on.
 sub late_rows_test
 {
 	my ($g, $late, @rows) = @_;
@@ -31,12 +31,13 @@ sub late_rows_test
 
 	foreach (@rows)
 	{
-		my ($definition, $table, $command) = @$_;
+		my ($definition, $table, $command, $is_displaced) = @$_;
 		my $schema = 's' . ++$n;
 
 		$g->ddl("CREATE SCHEMA $schema; SET search_path = $schema, public; $definition");
 		$g->ddl_at_once(b => "INSERT INTO $schema.$table VALUES (1, $late)", a => "SET search_path = $schema; ALTER TABLE t $command");
-		is(join(' ', $g->sql_all("SELECT count(*) FROM $schema.t")), '1 1', "a row of $table stays: $command");
+		my $place = $is_displaced ? "replp2p.displaced WHERE relation = '$schema.$table'::regclass" : "$schema.t";
+		is(join(' ', $g->sql_all("SELECT count(*) FROM $place")), '1 1', "a row of $table is kept: $command");
 		like($g->sql_as('postgres', $_, "INSERT INTO $schema.$table VALUES (2, $late)"), qr/violates/, "$_ checks new rows")
 		  foreach $g->names;
 	}
@@ -74,8 +75,8 @@ cases([qw(a b)],
 
 		$g->ddl('CREATE TABLE referenced (id int PRIMARY KEY)');
 		late_rows_test($g, 7,
-			[ "$PLAIN; $key", 't', 'ALTER CONSTRAINT c ENFORCED' ],
-			[ "$PARTITIONED; $key", 'child', 'ALTER CONSTRAINT c DEFERRABLE ENFORCED' ],
+			[ "$PLAIN; $key", 't', 'ALTER CONSTRAINT c ENFORCED', 'displaced' ],
+			[ "$PARTITIONED; $key", 'child', 'ALTER CONSTRAINT c DEFERRABLE ENFORCED', 'displaced' ],
 			[ $PLAIN, 't', 'ADD CHECK (n <> 7), ADD CHECK (n < 0) NOT ENFORCED' ],
 			[ "$PLAIN; $key", 't', 'ALTER CONSTRAINT c ENFORCED, ADD CHECK (n <> 7); ALTER TABLE t ALTER CONSTRAINT c NOT ENFORCED' ],
 			Replp2p->major < 19 ? () : map { [ "$_; $check", 'child', 'ALTER CONSTRAINT c ENFORCED' ] } $INHERITED, $PARTITIONED);
@@ -88,7 +89,7 @@ cases([qw(a b)],
 		plan skip_all => 'this command came with PostgreSQL 19' if Replp2p->major < 19;
 		$g->ddl('CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, CONSTRAINT c CHECK (id > 1) NOT ENFORCED)');
 		$g->ddl_at_once(a => 'INSERT INTO t VALUES (1, 1)', b => 'INSERT INTO t VALUES (2, 1)');
-		like($g->sql_as('postgres', 'a', $enforce), qr/has displaced rows/, 'a displaced row');
+		like($g->sql_as('postgres', 'a', $enforce), qr/discarding displaced rows/, 'a displaced row');
 
 		$g->ddl('DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, CONSTRAINT c CHECK (id > 1) NOT ENFORCED); INSERT INTO t VALUES (1)');
 		$g->ddl(q{SELECT replp2p.set_placement('t', nodes => '{b}')});

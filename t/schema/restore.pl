@@ -124,7 +124,7 @@ cases([],
 		$g->sql_all('SELECT replp2p.resume_apply()');
 		$g->sync;
 		$g->same('item', 'updates, deletes and conflicts');
-		is($g->sql('c', 'SELECT count(*), min(v), max(id) FROM item'), '999|-100|2000', 'and they are right');
+		is($g->sql('c', 'SELECT count(*), min(v), max(id) FROM item'), '998|-100|2000', 'and they are right');
 		is($g->sql($_, 'SELECT count(*) FROM replp2p.failed_changes'), 0, "nothing has failed on $_") foreach $g->names;
 	});
 

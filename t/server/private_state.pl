@@ -219,6 +219,24 @@ SQL
 		$session->quit;
 		$g->sync;
 	},
+	'hidden_delete: the row that reserves a key is in no scan, and is not decoded' => sub {
+		my ($g) = @_;
+
+		$g->ddl('CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1)');
+		$g->sql('a', q{SELECT replp2p.set_conflict_handler('t', 'by_column')});
+		$g->sync;
+		$g->sql_all('SELECT replp2p.pause_apply()');
+		$g->sql('a', 'UPDATE t SET v = 1');
+		$g->sql('b', q{DELETE FROM t; SELECT pg_create_logical_replication_slot('watch', 'test_decoding')});
+		$g->sql_all('SELECT replp2p.resume_apply()');
+		$g->sync;
+		is($g->sql('b', <<~'SQL'), "0\n0\n", 'nobody sees it');
+			CHECKPOINT; SELECT count(*) FROM pg_logical_slot_get_changes('watch', NULL, NULL) WHERE data ~ '^table public';
+			SELECT count(*) FROM t; SELECT pg_drop_replication_slot('watch')
+			SQL
+		# the deleted row is (0,1), and each attempt of apply stores one
+		is($g->sql('b', q{INSERT INTO t VALUES (1) RETURNING ctid > '(0,2)'}), 't', 'though it was stored');
+	},
 	'interrupts: a function in apply is canceled after its time limit' => sub {
 		my ($g) = @_;
 

@@ -23,6 +23,7 @@ my $release = dirname($ENV{RP_RELEASE_BIN});
 my $SCHEMA = Replp2p::Ledger->schema . <<'SQL';
 CREATE TABLE t (id int PRIMARY KEY, mail text UNIQUE, hits int NOT NULL DEFAULT 0);
 CREATE TABLE bag (v int);
+CREATE TABLE former (id int PRIMARY KEY, p int, q int); INSERT INTO former VALUES (1);
 CREATE TABLE document (id int PRIMARY KEY, edits int NOT NULL DEFAULT 0, body text, body_md5 text);
 CREATE TABLE profile (id int PRIMARY KEY, name text);
 CREATE FUNCTION large_text() RETURNS text RETURN (SELECT string_agg(md5(random()::text), '') FROM generate_series(1, 1000));
@@ -215,6 +216,7 @@ cases([],
 			ok($ledger->advances, "all clients write after the update of $step->[0]");
 		}
 		features_wait_for_late($g, 'a');
+		$g->sql('a', q{SELECT replp2p.set_conflict_handler('former', 'last_writer_wins')});
 		ok(lock_is_granted_twice($g, qw(a b)), 'advisory locks stay on their node while a member is not updated');
 
 		switch_on($g, 'late', $release);
@@ -223,6 +225,10 @@ cases([],
 		update($g, 'late', 'fast');
 		is($g->sql($_, 'SELECT count(*) FROM replp2p.displaced'), 1, "$_ has the displaced row") foreach $g->names;
 		is_sound($g, 'a', $ledger, $history);
+		$g->write_at_once(a => q{UPDATE t SET mail = 'new' WHERE id = 1; UPDATE former SET p = 1},
+			late => 'UPDATE t SET missed_by_a = 8 WHERE id = 1; UPDATE former SET q = 1');
+		$g->sync;
+		is($g->sql('d', 'SELECT mail, missed_by_a, p, q FROM t, former WHERE t.id = 1'), 'new|8||1', 'only the default has changed');
 		ok(!lock_is_granted_twice($g, qw(late b)), 'and then they hold for the group');
 	},
 

@@ -105,6 +105,7 @@ cases([qw(a b)],
 			CREATE TABLE t PARTITION OF parent (PRIMARY KEY (id)) FOR VALUES IN (false);
 			CREATE TABLE rest PARTITION OF parent (PRIMARY KEY (id)) DEFAULT
 			SQL
+		$g->last_writer_wins('t');    # so that b needs the values
 		$g->sql('a', 'CREATE SUBSCRIPTION s CONNECTION $$' . $source->connstr('source') . '$$ PUBLICATION p WITH (copy_data = false)');
 
 		my sub publish

@@ -154,6 +154,7 @@ cases([qw(a b)], { schema => $SCHEMA, conf => $CONF },
 	'A value is sent again if its column has another type, or its text can change' => sub {
 		my ($g) = @_;
 
+		$g->last_writer_wins('t');
 		$g->ddl(q{CREATE TYPE mood AS ENUM ('sad', 'ok'); ALTER TABLE t DROP doc, ADD x xml, ADD moods mood[];
 			ALTER TABLE t ALTER moods SET STORAGE EXTERNAL});
 		$g->ddl('UPDATE t SET x = noise(7)::xml');
@@ -185,6 +186,7 @@ cases([qw(a b)], { schema => $SCHEMA, conf => "${CONF}replp2p.keep_logs = 0\n" }
 		my ($g) = @_;
 		my $oldest = sub { $g->sql($_[0], "SELECT oldest_seq FROM replp2p.stat_log WHERE origin = '$_[1]'") };
 
+		$g->last_writer_wins('t');
 		# An anchor expires within ten seconds here.
 		$g->wait_until(sub {
 			$g->sql('a', q{SELECT 'ROLLBACK PREPARED ''p''' FROM pg_prepared_xacts \gexec});

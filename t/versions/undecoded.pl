@@ -116,6 +116,7 @@ foreach my $case ([ 1000, 'other keys', 't', 1 ], [ 2000, 'a row of a run', 't',
 # Stamps: in the WAL of b, its delete precedes the note with which apply begins a's change. Neither
 # has seen the other, so the later one by the clock wins, whenever capture reads the delete.
 # (t/versions/clock_behind.pl has the other case, a commit after the note.)
+$g->last_writer_wins('other');
 $g->sql('a', "INSERT INTO other VALUES (2, 'two')");
 $g->sync;
 $pid = $g->suspend('b', 'capture');

@@ -14,7 +14,7 @@ my $SYSBENCH_ROWS = 100_000;
 
 # Four warehouses with ten districts each, as in TPC-C, but with fewer customers, items and columns.
 # Districts are numbered through all warehouses. Each begins with 100 orders that await delivery.
-my $TPCC = <<'SQL';
+our $TPCC = <<'SQL';
 CREATE TABLE warehouse (w int PRIMARY KEY, ytd numeric, address text);
 CREATE TABLE district (d int PRIMARY KEY, ytd numeric, next_o int, address text);
 CREATE TABLE customer (d int, c int, balance numeric, payments int, deliveries int, data text, PRIMARY KEY (d, c));
@@ -78,7 +78,7 @@ END $$;
 SQL
 
 # The three transactions of TPC-C that write, in its proportion of 45 to 43 to 4.
-my $TPCC_MIX = <<'SQL';
+our $TPCC_MIX = <<'SQL';
 kind := floor(random() * 92);
 d := floor(random() * 40);
 IF kind < 45 THEN

@@ -30,6 +30,7 @@ typedef struct Versions
 	Version versions[MAX_VERSIONS];
 } Versions;
 
+static bool version_is_in_past(const History *history, const Version *a, const Version *b);
 static Row old_row_values(int key);
 static Versions versions_find(const History *history, unsigned set, int key);
 static bool version_is_less(const History *history, const Version *a, const Version *b);
@@ -38,7 +39,8 @@ static bool versions_fold(const Versions *siblings, Row *row);
 static const Version *column_source(const History *history, const Versions *all,
 									const Versions *siblings, int c);
 static int merged_column(const History *history, const Versions *all, const Versions *siblings);
-static int merged_extreme(const Versions *siblings, Merge merge);
+static int merged_extreme(const History *history, const Versions *all, const Versions *siblings,
+						  Merge merge);
 static int merged_count(const History *history, const Versions *all);
 static Row unique_winner(const History *history, unsigned set, int key);
 
@@ -123,6 +125,14 @@ rules_stored(const Op *op)
 		Row) {.image = op->image, .column = op->column, .unique = {op->unique[0], op->unique[1]}};
 }
 
+/* The inserts of the third node are upserts. */
+static bool
+is_initial(const History *history, int txn, const Op *op)
+{
+	return op->op == P2P_OP_INSERT && rules_handler_seen(history, txn) == BY_STATEMENT &&
+		   history->txns[txn].origin != 2;
+}
+
 P2pKeyVersion
 rules_key_version(const History *history, int txn, const Op *op)
 {
@@ -137,6 +147,9 @@ rules_key_version(const History *history, int txn, const Op *op)
 							.ndeps = t->deps.count,
 							.is_delta = op->op != P2P_OP_DELETE &&
 										rules_merge_seen(history, txn) == COUNTER,
+							.has_shape = op->op == P2P_OP_UPDATE &&
+										 rules_handler_seen(history, txn) == BY_STATEMENT,
+							.is_initial = is_initial(history, txn, op),
 							.payload = (void *) (uintptr_t) op};
 }
 
@@ -150,6 +163,25 @@ rules_statements(const P2pKeySet *set)
 	for (int c = 0; c < N_COLUMNS; c++)
 		rules_column_take(&row, c, columns[c]);
 	return rules_violates(&row) ? whole : row;
+}
+
+/* Under by_statement, the winner is or has seen the greatest insert or delete of its epoch. */
+static const Version *
+winner_of(const History *history, const Versions *all, const Versions *siblings)
+{
+	const Version *winner = &siblings->versions[siblings->n - 1];
+	int epoch = rules_epoch(history, winner->txn);
+	const Version *decider = NULL;
+
+	if (rules_handler_seen(history, winner->txn) != BY_STATEMENT)
+		return winner;
+	for (const Version *version = all->versions; version < all->versions + all->n; version++)
+		if (version->op->op != P2P_OP_UPDATE && rules_epoch(history, version->txn) == epoch)
+			decider = version;
+	while (decider != NULL && winner->op != decider->op &&
+		   !version_is_in_past(history, decider, winner))
+		winner--;
+	return winner;
 }
 
 /* Return the row of by_statement for a set that has forgotten nothing. */
@@ -180,7 +212,7 @@ rules_row(const History *history, unsigned set, int key)
 
 	if (all.n == 0)
 		return history->old_rows ? old_row_values(key) : row;
-	winner = &siblings.versions[siblings.n - 1];
+	winner = winner_of(history, &all, &siblings);
 	row = rules_stored(winner->op);
 	if (rules_handler_seen(history, winner->txn) == CUSTOM && siblings.n > 1 &&
 		versions_fold(&siblings, &folded))
@@ -371,7 +403,7 @@ column_source(const History *history, const Versions *all, const Versions *sibli
 static int
 merged_column(const History *history, const Versions *all, const Versions *siblings)
 {
-	const Version *winner = &siblings->versions[siblings->n - 1];
+	const Version *winner = winner_of(history, all, siblings);
 
 	switch (rules_merge_seen(history, winner->txn))
 	{
@@ -380,16 +412,38 @@ merged_column(const History *history, const Versions *all, const Versions *sibli
 		case COUNTER:
 			return merged_count(history, all);
 		case MAX:
-			return merged_extreme(siblings, MAX);
+			return merged_extreme(history, all, siblings, MAX);
 		case MIN:
-			return merged_extreme(siblings, MIN);
+			return merged_extreme(history, all, siblings, MIN);
 	}
 	return 0;
 }
 
-/* Return the greatest or least value of the siblings that are not deletes. */
+/*
+ * Return whether a version is an update of by_statement that has seen neither the greatest delete
+ * of its epoch nor any insert since.
+ */
+static bool
+updates_deleted_row(const History *history, const Versions *all, const Version *update)
+{
+	int epoch = rules_epoch(history, update->txn);
+
+	if (update->op->op != P2P_OP_UPDATE || rules_handler_seen(history, update->txn) != BY_STATEMENT)
+		return false;
+	for (const Version *other = all->versions + all->n; other-- > all->versions;)
+	{
+		if (other->op->op != P2P_OP_UPDATE && rules_epoch(history, other->txn) == epoch &&
+			version_is_in_past(history, other, update))
+			return false;
+		if (other->op->op == P2P_OP_DELETE)
+			return rules_epoch(history, other->txn) == epoch;
+	}
+	return false;
+}
+
+/* Return the greatest or least value of the siblings whose row is not deleted. */
 static int
-merged_extreme(const Versions *siblings, Merge merge)
+merged_extreme(const History *history, const Versions *all, const Versions *siblings, Merge merge)
 {
 	bool any = false;
 	int best = 0;
@@ -398,7 +452,7 @@ merged_extreme(const Versions *siblings, Merge merge)
 	{
 		const Op *op = siblings->versions[i].op;
 
-		if (op->op == P2P_OP_DELETE)
+		if (op->op == P2P_OP_DELETE || updates_deleted_row(history, all, &siblings->versions[i]))
 			continue;
 		if (!any || (merge == MAX ? op->column > best : op->column < best))
 			best = op->column;
@@ -407,24 +461,20 @@ merged_extreme(const Versions *siblings, Merge merge)
 	return best;
 }
 
-/*
- * Return whether version i is an update of by_statement that has seen neither a delete of its
- * epoch nor any insert since.
- */
+/* Return whether version i is an initial insert that a greater, concurrent one repeats. */
 static bool
-updates_deleted_row(const History *history, const Versions *all, int deletion, int i)
+is_repeated(const History *history, const Versions *all, int i)
 {
-	const Version *update = &all->versions[i];
+	const Version *insert = &all->versions[i];
 
-	if (deletion < 0 || update->op->op != P2P_OP_UPDATE ||
-		rules_handler_seen(history, update->txn) != BY_STATEMENT ||
-		rules_epoch(history, all->versions[deletion].txn) != rules_epoch(history, update->txn))
-		return false;
-	for (int j = deletion; j < i; j++)
-		if (all->versions[j].op->op != P2P_OP_UPDATE &&
-			version_is_in_past(history, &all->versions[j], update))
-			return false;
-	return true;
+	for (const Version *later = insert + 1; later < all->versions + all->n; later++)
+		if (is_initial(history, insert->txn, insert->op) &&
+			is_initial(history, later->txn, later->op) &&
+			rules_merge_seen(history, later->txn) == COUNTER &&
+			rules_epoch(history, later->txn) == rules_epoch(history, insert->txn) &&
+			!version_is_in_past(history, insert, later))
+			return true;
+	return false;
 }
 
 /*
@@ -435,20 +485,18 @@ static int
 merged_count(const History *history, const Versions *all)
 {
 	int value = history->old_rows ? ANCIENT_COLUMN : 0;
-	int deletion = -1;
 
 	for (int i = 0; i < all->n; i++)
 	{
 		const Op *op = all->versions[i].op;
 
 		if (op->op == P2P_OP_DELETE)
-		{
 			value = 0;
-			deletion = i;
-		}
+		else if (updates_deleted_row(history, all, &all->versions[i]))
+			continue;
 		else if (rules_merge_seen(history, all->versions[i].txn) != COUNTER)
 			value = op->column;
-		else if (!updates_deleted_row(history, all, deletion, i))
+		else if (!is_repeated(history, all, i))
 			value += op->delta;
 	}
 	return value;

@@ -10,7 +10,7 @@
 #include "p2p_statements.h"
 
 static P2pShape shape_of(const P2pKeyVersion *update);
-static bool differ(const P2pKeyVersion *a, const P2pKeyVersion *b, uint32_t column);
+static bool differ(const P2pKeyVersion *a, const P2pKeyVersion *b, uint32_t column, void *);
 
 const Op *
 statements_choose(const P2pKeySet *set, const Op *columns[N_COLUMNS])
@@ -41,7 +41,7 @@ shape_of(const P2pKeyVersion *update)
 }
 
 static bool
-differ(const P2pKeyVersion *a, const P2pKeyVersion *b, uint32_t column)
+differ(const P2pKeyVersion *a, const P2pKeyVersion *b, uint32_t column, void *)
 {
 	const Op *op_a = a->payload;
 	const Op *op_b = b->payload;

@@ -13,7 +13,6 @@
 
 #include "p2p_columns.h"
 #include "p2p_keyset.h"
-#include "p2p_statements.h"
 
 #include "capture.h"
 #include "key_set.h"
@@ -29,10 +28,9 @@ static bool tracked_fold(const P2pKeyVersion *const *siblings, uint32_t n, Row *
 static Row tracked_columns(const P2pKeySet *set, P2pSiblings siblings, int newcomer, Row here);
 static void merge_column(const History *history, Node *node, int key, int newcomer, Row here,
 						 const P2pKeyVersion *const *siblings, uint32_t n, Row *row, bool *rewrite);
-static void merge_extreme(Merge merge, const P2pKeyVersion *const *siblings, uint32_t n, Row *row);
-static void merge_count(const History *history, P2pKeySet *set, int newcomer, Row here, Row *row);
-static bool adds_nothing(const History *history, const P2pKeySet *set,
-						 const P2pKeyVersion *version);
+static void merge_extreme(const P2pKeySet *set, Merge merge, const P2pKeyVersion *const *siblings,
+						  uint32_t n, Row *row);
+static void merge_count(P2pKeySet *set, int newcomer, Row here, Row *row);
 
 void
 tracked_act(const History *history, Node *node, int self, int txn)
@@ -221,7 +219,7 @@ static void
 merge_column(const History *history, Node *node, int key, int newcomer, Row here,
 			 const P2pKeyVersion *const *siblings, uint32_t n, Row *row, bool *rewrite)
 {
-	const P2pKeyVersion *winner = siblings[n - 1];
+	const P2pKeyVersion *winner = p2p_keyset_winner(&node->sets[key]);
 	Merge merge = rules_merge_seen(history, key_set_txn(history, winner));
 
 	if (merge == MAX || merge == MIN)
@@ -235,16 +233,17 @@ merge_column(const History *history, Node *node, int key, int newcomer, Row here
 		}
 		else if (n > 1)
 		{
-			merge_extreme(merge, siblings, n, row);
+			merge_extreme(&node->sets[key], merge, siblings, n, row);
 			*rewrite = true;
 		}
 	}
 	else if (rules_may_count())
-		merge_count(history, &node->sets[key], newcomer, here, row);
+		merge_count(&node->sets[key], newcomer, here, row);
 }
 
 static void
-merge_extreme(Merge merge, const P2pKeyVersion *const *siblings, uint32_t n, Row *row)
+merge_extreme(const P2pKeySet *set, Merge merge, const P2pKeyVersion *const *siblings, uint32_t n,
+			  Row *row)
 {
 	bool any = false;
 
@@ -252,7 +251,8 @@ merge_extreme(Merge merge, const P2pKeyVersion *const *siblings, uint32_t n, Row
 	{
 		const Op *op = key_set_op(siblings[i]);
 
-		if (op->op == P2P_OP_DELETE)
+		if (op->op == P2P_OP_DELETE ||
+			(siblings[i]->has_shape && p2p_keyset_is_spent(set, siblings[i])))
 			continue;
 		if (!any || (merge == MAX ? op->column > row->column : op->column < row->column))
 			row->column = op->column;
@@ -262,7 +262,7 @@ merge_extreme(Merge merge, const P2pKeyVersion *const *siblings, uint32_t n, Row
 
 /* Update a counter: the existing value, and what the newcomer adds. */
 static void
-merge_count(const History *history, P2pKeySet *set, int newcomer, Row here, Row *row)
+merge_count(P2pKeySet *set, int newcomer, Row here, Row *row)
 {
 	P2pKeyVersion *came = newcomer < 0 ? NULL : &set->versions[newcomer];
 	P2pCounterStep step = came == NULL ? P2P_COUNTER_KEEP : p2p_keyset_counter_step(set, came);
@@ -271,8 +271,9 @@ merge_count(const History *history, P2pKeySet *set, int newcomer, Row here, Row 
 	P2pKeySet view = *set;
 	P2pKeyVersion versions[MAX_VERSIONS];
 
-	if (step == P2P_COUNTER_ADD && adds_nothing(history, set, came))
-		step = P2P_COUNTER_KEEP;
+	if (plant == PLANT_void_deltas && came != NULL && came->is_delta && came->has_shape &&
+		p2p_keyset_is_spent(set, came))
+		step = P2P_COUNTER_ADD;
 	if (plant == PLANT_losing_delta && loses && step == P2P_COUNTER_ADD)
 		step = P2P_COUNTER_KEEP;
 	if (plant == PLANT_losing_delete && loses && came->op == P2P_OP_DELETE)
@@ -298,22 +299,18 @@ merge_count(const History *history, P2pKeySet *set, int newcomer, Row here, Row 
 			break;
 		case P2P_COUNTER_ADD:
 			row->column = (int16_t) ((here.image != 0 ? here.column : 0) + key_set_op(came)->delta);
+			for (const P2pKeyVersion *repeated = NULL;
+				 (repeated = p2p_keyset_repeated(set, came, repeated)) != NULL;)
+				row->column = (int16_t) (row->column - key_set_op(repeated)->delta);
 			break;
 		case P2P_COUNTER_RESTART:
-			row->column = came->op == P2P_OP_DELETE ? 0 : key_set_op(came)->column;
+			row->column =
+				p2p_keyset_base(&view) == NULL ? 0 : key_set_op(p2p_keyset_base(&view))->column;
 			for (uint32_t i = 0; i < view.count; i++)
-				if (p2p_keyset_counts(&view, &view.versions[i]) &&
-					!adds_nothing(history, set, &set->versions[i]))
+				if (p2p_keyset_counts(&view, &view.versions[i]))
 					row->column = (int16_t) (row->column + key_set_op(&view.versions[i])->delta);
 			break;
 	}
-}
-
-static bool
-adds_nothing(const History *history, const P2pKeySet *set, const P2pKeyVersion *version)
-{
-	return rules_handler_seen(history, key_set_txn(history, version)) == BY_STATEMENT &&
-		   plant != PLANT_void_deltas && p2p_statements_updates_deleted(set, version);
 }
 
 bool

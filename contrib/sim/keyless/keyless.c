@@ -1,18 +1,19 @@
 /*
  * keyless.c
- *	  Equal rows of a table without a key (src/core/p2p_bag.c), in every order of events.
+ *	  The rows of a table without a key (src/core/p2p_bag.c), in every order of events.
  *
  * usage: keyless [plants]
  *
- * Clients of all nodes insert and delete rows that have the same values, and truncate the table.
+ * Clients of all nodes insert, update and delete rows that have few values, and truncate the table.
  * Each node applies the transactions of the others in every causal order. Transactions get their
  * versions in the order in which they are written. Every order of versions that respects causality
  * is such an order.
  *
  * In every state that can be reached:
  *
- *	  - nodes that have applied the same transactions have the same number of rows;
- *	  - a delete misses its row only if a delete or a TRUNCATE is concurrent with it.
+ *	  - nodes that have applied the same transactions have the same rows;
+ *	  - no update adds or removes a row, and no delete removes two;
+ *	  - a delete misses its row only if a concurrent change or a void one explains that.
  *
  * With `plants`, the program makes mistakes on purpose, one at a time, and must find each.
  *
@@ -29,6 +30,8 @@
 #define MAX_NODES 3
 #define MAX_TRANSACTIONS 6
 #define MAX_OPERATIONS 2
+#define VALUES 3
+#define OPERATION_SIZE 3
 
 typedef enum Plant
 {
@@ -40,6 +43,11 @@ typedef enum Plant
 	FORGET_TRUNCATE,        /* it does so if the TRUNCATE is in its past */
 	TRUNCATE_KEEPS_INSERTS, /* a TRUNCATE keeps a row for each later insert */
 	LATE_DELETE,            /* a delete with a lesser version than a TRUNCATE is applied */
+	KEEP_NEW_ROW,           /* an update whose row is gone adds one */
+	NEWCOMER_LOSES,         /* the change that misses its row is void, even if it is the earlier */
+	ANY_RIVAL,              /* the latest delete is void, even if it has a row of its own */
+	FORGET_VOID,            /* nodes do not remember which changes are void */
+	TRUNCATE_VOIDS_NOTHING, /* a TRUNCATE keeps the rows of later updates */
 	N_PLANTS
 } Plant;
 
@@ -50,28 +58,53 @@ static const char *const plant_names[N_PLANTS] = {"nothing",
 												  "count_truncated",
 												  "forget_truncate",
 												  "truncate_keeps_inserts",
-												  "late_delete"};
+												  "late_delete",
+												  "keep_new_row",
+												  "newcomer_loses",
+												  "any_rival",
+												  "forget_void",
+												  "truncate_voids_nothing"};
 
-/* The operations of a transaction: + inserts a row, - deletes one, T truncates. */
-static const char *const kinds[] = {"+", "-", "T", "-+", "+-", "--", "++", "T+"};
+/*
+ * The transactions. An operation is its old and its new value: "xy" updates a row, "-x" inserts
+ * one, and "x-" deletes one. "TT" truncates.
+ */
+static const char *const equal[] = {"-x", "x-", "TT", "x- -x", "-x x-", "x- x-", "-x -x", "TT -x"};
+static const char *const updates[] = {"xy", "yx", "xz",    "y-",    "x-",    "-x",    "TT",
+									  "xx", "yz", "xy xz", "xy yx", "xy -y", "xy yz", "TT -x"};
 
 typedef struct Setting
 {
 	const char *name;
 	int nodes;
 	int transactions;
-	int kinds; /* so many of the first ones */
-	int rows;  /* at the beginning */
+	const char *const *kinds;
+	int nkinds;       /* so many of the first ones */
+	const char *rows; /* at the beginning */
 } Setting;
 
 static const Setting settings[] = {
-	{"2 nodes, 6 single changes", 2, 6, 2, 1}, {"2 nodes, 4 of all kinds", 2, 4, 8, 1},
-	{"3 nodes, 3 of all kinds", 3, 3, 8, 1},   {"3 nodes, 4 with TRUNCATE", 3, 4, 3, 1},
-	{"3 nodes, 5 single changes", 3, 5, 2, 0},
+	{"2 nodes, 6 single changes", 2, 6, equal, 2, "x"},
+	{"2 nodes, 4 of all kinds", 2, 4, equal, 8, "x"},
+	{"3 nodes, 3 of all kinds", 3, 3, equal, 8, "x"},
+	{"3 nodes, 4 with TRUNCATE", 3, 4, equal, 3, "x"},
+	{"3 nodes, 5 single changes", 3, 5, equal, 2, ""},
+	{"2 nodes, 6 updates", 2, 6, updates, 3, "x"},
+	{"2 nodes, 4 with updates", 2, 4, updates, 14, "xx"},
+	{"3 nodes, 3 with updates", 3, 3, updates, 14, "xxy"},
+	{"3 nodes, 4 with single updates", 3, 4, updates, 7, "x"},
 };
 
 /* A set of transactions: bit t stands for the one with version t. */
 typedef uint8_t Set;
+
+typedef struct Node
+{
+	Set applied;
+	int8_t rows[VALUES];
+	Set void_deletes[MAX_OPERATIONS]; /* by operation */
+	Set void_inserts[MAX_OPERATIONS];
+} Node;
 
 typedef struct State
 {
@@ -79,9 +112,17 @@ typedef struct State
 	uint8_t origin[MAX_TRANSACTIONS];
 	uint8_t kind[MAX_TRANSACTIONS];
 	Set past[MAX_TRANSACTIONS];
-	Set applied[MAX_NODES];
-	int8_t rows[MAX_NODES];
+	Node nodes[MAX_NODES];
 } State;
+
+/* The changes that some transactions have made to the rows of one value, for the core. */
+typedef struct Bag
+{
+	uint32_t n;
+	P2pBagChange changes[MAX_TRANSACTIONS];
+	uint64_t deps[MAX_TRANSACTIONS][MAX_NODES];
+	uint32_t scratch[MAX_TRANSACTIONS * (1 + 2 * MAX_OPERATIONS) + 1];
+} Bag;
 
 static const Setting *setting;
 
@@ -93,16 +134,33 @@ has(Set set, int t)
 	return (set >> t & 1) != 0;
 }
 
-/* Return those of these transactions that have this operation. */
+static bool
+is_value(char value)
+{
+	return value >= 'x';
+}
+
+/* Return an operation of a transaction, or nullptr after the last one. */
+static const char *
+operation_of(const State *state, int t, int i)
+{
+	const char *kind = setting->kinds[state->kind[t]];
+	size_t at = (size_t) i * OPERATION_SIZE;
+
+	return at < strlen(kind) ? kind + at : nullptr;
+}
+
+/* Return those of these transactions that have an operation with one of these old values. */
 static Set
-with_operation(const State *state, Set set, char operation)
+with_old(const State *state, Set set, const char *values)
 {
 	Set found = 0;
+	const char *operation;
 
 	for (int t = 0; t < state->written; t++)
 	{
-		if (has(set, t) && strchr(kinds[state->kind[t]], operation) != NULL)
-			found |= (Set) (1 << t);
+		for (int i = 0; has(set, t) && (operation = operation_of(state, t, i)) != nullptr; i++)
+			found |= (Set) ((strchr(values, operation[0]) != nullptr) << t);
 	}
 	return found;
 }
@@ -111,7 +169,7 @@ with_operation(const State *state, Set set, char operation)
 static Set
 not_truncated(const State *state, Set set)
 {
-	Set truncates = with_operation(state, set, 'T');
+	Set truncates = with_old(state, set, "T");
 	Set versions = 0xFF;
 
 	while ((truncates >>= 1) != 0)
@@ -119,123 +177,254 @@ not_truncated(const State *state, Set set)
 	return versions;
 }
 
-/* Describe a transaction for the core. Its seq is its version plus 1. */
-static P2pBagChange
-change_of(const State *state, int t, uint64_t deps[MAX_NODES])
+/* Add a transaction to a bag. Its seq is its version plus 1. */
+static void
+bag_add(Bag *bag, const State *state, const Node *node, int t, char value)
 {
+	uint64_t *deps = memset(bag->deps[t], 0, sizeof bag->deps[t]);
 	P2pBagChange change = {state->origin[t], (uint64_t) t + 1, deps, 0, 0};
+	uint32_t void_inserts = 0;
+	uint32_t void_deletes = 0;
+	const char *operation;
 
-	memset(deps, 0, sizeof(uint64_t) * MAX_NODES);
 	for (int seen = 0; seen < state->written; seen++)
 	{
 		if (has(state->past[t], seen) || model_plant == SUBTRACT)
 			deps[state->origin[seen]] = (uint64_t) seen + 1;
 	}
-	for (const char *operation = kinds[state->kind[t]]; *operation != '\0'; operation++)
+	for (int i = 0; (operation = operation_of(state, t, i)) != nullptr; i++)
 	{
-		if (*operation != 'T')
-			p2p_bag_note(&change, *operation == '+');
+		if (operation[0] == value)
+			p2p_bag_note(&change, false);
+		if (operation[1] == value)
+			p2p_bag_note(&change, true);
+		void_deletes += operation[0] == value && has(node->void_deletes[i], t);
+		void_inserts += operation[1] == value && has(node->void_inserts[i], t);
 	}
-	return change;
+	bag->changes[bag->n++] = p2p_bag_without(change, void_inserts, void_deletes);
 }
 
-/* Return how many rows survive a set of transactions. */
-static int
-survivors(const State *state, Set set, bool without_deletes)
+static void
+bag_fill(Bag *bag, const State *state, const Node *node, Set set, char value)
 {
-	P2pBagChange changes[MAX_TRANSACTIONS];
-	uint64_t deps[MAX_TRANSACTIONS][MAX_NODES];
-	uint32_t scratch[MAX_TRANSACTIONS * (1 + 2 * MAX_OPERATIONS) + 1];
-	uint32_t n = 0;
-
-	for (int node = 0; node < setting->nodes; node++)
+	bag->n = 0;
+	for (int origin = 0; origin < setting->nodes; origin++)
 	{
 		for (int t = 0; t < state->written; t++)
 		{
-			if (!has(set, t) || state->origin[t] != node)
-				continue;
-			changes[n] = change_of(state, t, deps[t]);
-			if (without_deletes)
-				changes[n].removed = 0;
-			n++;
+			if (has(set, t) && state->origin[t] == origin)
+				bag_add(bag, state, node, t, value);
 		}
 	}
-	return (int) p2p_bag_survivors(changes, n, scratch);
 }
 
-/* Return how many rows a delete of transaction t must leave on a node. */
+/* Return how many rows of a value survive a set of transactions. */
 static int
-spared(const State *state, int node, int t)
+survivors(const State *state, const Node *node, Set set, char value, bool without_deletes)
 {
-	Set concurrent = state->applied[node] & (Set) ~state->past[t];
+	Bag bag;
 
-	if (model_plant == REMOVE_ANY)
-		return 0;
+	bag_fill(&bag, state, node, set, value);
+	for (uint32_t i = 0; i < bag.n && without_deletes; i++)
+		bag.changes[i].removed = 0;
+	return (int) p2p_bag_survivors(bag.changes, bag.n, bag.scratch);
+}
+
+/* Return the applied transactions that count, and that are not in the past of t. */
+static Set
+unseen_by(const State *state, const Node *node, int t)
+{
+	Set unseen = node->applied & (Set) ~state->past[t];
+
 	if (model_plant == FORGET_TRUNCATE)
-		concurrent &= not_truncated(state, concurrent);
-	else if (model_plant != COUNT_TRUNCATED)
-		concurrent &= not_truncated(state, state->applied[node]);
-	return survivors(state, concurrent, model_plant == SPARE_ALL);
+		return unseen & not_truncated(state, unseen);
+	return model_plant == COUNT_TRUNCATED ? unseen : unseen & not_truncated(state, node->applied);
+}
+
+/* Delete a row in the name of transaction t. Return false if there is none for it. */
+static bool
+row_delete(const State *state, Node *node, int t, char value)
+{
+	Set concurrent = unseen_by(state, node, t) & (Set) ~(1 << t);
+	int spared = survivors(state, node, concurrent, value, model_plant == SPARE_ALL);
+
+	if (node->rows[value - 'x'] <= (model_plant == REMOVE_ANY ? 0 : spared))
+		return false;
+	node->rows[value - 'x']--;
+	return true;
+}
+
+/* Let the latest rival of transaction t lose a delete. Return false if there is no rival. */
+static bool
+rival_void(const State *state, Node *node, int t, char value)
+{
+	bool is_rival[MAX_TRANSACTIONS];
+	int latest = -1;
+	Bag bag;
+
+	bag_fill(&bag, state, node, unseen_by(state, node, t), value);
+	p2p_bag_rivals(bag.changes, bag.n, bag.scratch, is_rival);
+	for (uint32_t i = 0; i < bag.n; i++)
+	{
+		int version = (int) bag.changes[i].seq - 1;
+
+		if (version > latest && (model_plant != NEWCOMER_LOSES || version == t) &&
+			(model_plant == ANY_RIVAL ? bag.changes[i].removed > 0 : is_rival[i]))
+			latest = version;
+	}
+	for (int i = MAX_OPERATIONS; latest >= 0 && i-- > 0;)
+	{
+		const char *operation = operation_of(state, latest, i);
+
+		if (operation != nullptr && operation[0] == value && !has(node->void_deletes[i], latest))
+		{
+			node->void_deletes[i] |= (Set) (1 << latest);
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Take back the new row of one update whose delete is void. Return false if there is none. */
+static bool
+new_row_void(const State *state, Node *node)
+{
+	for (int n = 0; n < state->written * MAX_OPERATIONS; n++)
+	{
+		int t = n / MAX_OPERATIONS;
+		int i = n % MAX_OPERATIONS;
+		char value;
+
+		if (!has(node->void_deletes[i] & (Set) ~node->void_inserts[i], t) ||
+			!is_value(value = operation_of(state, t, i)[1]))
+			continue;
+		node->void_inserts[i] |= (Set) (1 << t);
+		if (!row_delete(state, node, t, value))
+			(void) rival_void(state, node, t, value);
+		return true;
+	}
+	return false;
+}
+
+static void
+truncate_apply(const State *state, Node *node, int t)
+{
+	Set later = node->applied & not_truncated(state, node->applied) & (Set) ~(1 << t);
+
+	for (char value = 'x'; value <= 'z'; value++)
+		node->rows[value - 'x'] =
+			(int8_t) survivors(state, node, later, value, model_plant == TRUNCATE_KEEPS_INSERTS);
+}
+
+/* Decide which changes are void after transaction t, whose deletes have missed these values. */
+static void
+misses_resolve(const State *state, Node *node, int t, const char *missed)
+{
+	bool truncates = has(with_old(state, 0xFF, "T"), t) && model_plant != TRUNCATE_VOIDS_NOTHING;
+
+	for (char value = 'x'; value <= 'z'; value++)
+	{
+		while (truncates && rival_void(state, node, t, value))
+			continue;
+	}
+	for (; *missed != '\0'; missed++)
+		(void) rival_void(state, node, t, *missed);
+	while (model_plant != KEEP_NEW_ROW && new_row_void(state, node))
+		continue;
+	if (model_plant == FORGET_VOID)
+	{
+		memset(node->void_deletes, 0, sizeof node->void_deletes);
+		memset(node->void_inserts, 0, sizeof node->void_inserts);
+	}
 }
 
 /* Apply a transaction of another node. Return false if a delete misses its row without a reason. */
 static bool
-apply(State *state, int node, int t)
+apply(const State *state, Node *node, int t)
 {
-	Set applied = state->applied[node];
-	Set concurrent = applied & (Set) ~state->past[t];
-	Set counting = not_truncated(state, applied | (Set) (1 << t));
+	Set concurrent = node->applied & (Set) ~state->past[t];
+	char missed[MAX_OPERATIONS + 1] = "";
+	const char *operation;
+	bool counts;
 
-	for (const char *operation = kinds[state->kind[t]]; *operation != '\0'; operation++)
+	node->applied |= (Set) (1 << t);
+	counts = has(not_truncated(state, node->applied), t);
+	for (int i = 0; (operation = operation_of(state, t, i)) != nullptr; i++)
 	{
-		if (!has(counting, t) && !(model_plant == LATE_DELETE && *operation == '-'))
-			continue;
-		if (*operation == '+')
-			state->rows[node]++;
-		else if (*operation == 'T')
-			state->rows[node] = (int8_t) survivors(state, applied & counting,
-												   model_plant == TRUNCATE_KEEPS_INSERTS);
-		else if (state->rows[node] > (has(counting, t) ? spared(state, node, t) : 0))
-			state->rows[node]--;
-		else if (with_operation(state, concurrent, '-') == 0 &&
-				 with_operation(state, concurrent, 'T') == 0)
-			return false;
+		char old[] = {operation[0], 'T', '\0'};
+
+		if (!counts && model_plant == LATE_DELETE && is_value(old[0]) &&
+			node->rows[old[0] - 'x'] > 0)
+			node->rows[old[0] - 'x']--;
+		if (counts && old[0] == 'T')
+			truncate_apply(state, node, t);
+		if (counts && is_value(old[0]) && !row_delete(state, node, t, old[0]))
+		{
+			if (with_old(state, concurrent, old) == 0 && model_plant != FORGET_VOID &&
+				(node->void_inserts[0] | node->void_inserts[1]) == 0)
+				return false;
+			missed[strlen(missed)] = old[0];
+		}
+		if (counts && is_value(operation[1]))
+			node->rows[operation[1] - 'x']++;
 	}
-	state->applied[node] |= (Set) (1 << t);
+	if (counts)
+		misses_resolve(state, node, t, missed);
 	return true;
 }
 
 /* Let a client commit a transaction. Return false if the node lacks the rows that it deletes. */
 static bool
-client_commit(State *state, int node, int kind)
+client_commit(State *state, int origin, int kind)
 {
+	Node *node = &state->nodes[origin];
 	int t = state->written++;
+	const char *operation;
 
-	for (const char *operation = kinds[kind]; *operation != '\0'; operation++)
-	{
-		if (*operation == '+')
-			state->rows[node]++;
-		else if (*operation == 'T')
-			state->rows[node] = 0;
-		else if (state->rows[node]-- == 0)
-			return false;
-	}
-	state->origin[t] = (uint8_t) node;
+	state->origin[t] = (uint8_t) origin;
 	state->kind[t] = (uint8_t) kind;
-	state->past[t] = state->applied[node];
-	state->applied[node] |= (Set) (1 << t);
+	state->past[t] = node->applied;
+	node->applied |= (Set) (1 << t);
+	for (int i = 0; (operation = operation_of(state, t, i)) != nullptr; i++)
+	{
+		if (operation[0] == 'T')
+			memset(node->rows, 0, sizeof node->rows);
+		if (is_value(operation[0]) && node->rows[operation[0] - 'x']-- == 0)
+			return false;
+		if (is_value(operation[1]))
+			node->rows[operation[1] - 'x']++;
+	}
 	return true;
+}
+
+/* Return whether only the inserts, deletes and TRUNCATEs have changed the number of rows. */
+static bool
+has_right_count(const State *state, const Node *node)
+{
+	Set counting = node->applied & not_truncated(state, node->applied);
+	int expected = with_old(state, node->applied, "T") != 0 ? 0 : (int) strlen(setting->rows);
+	const char *operation;
+
+	for (int t = 0; t < state->written; t++)
+	{
+		for (int i = 0; has(counting, t) && (operation = operation_of(state, t, i)) != nullptr; i++)
+			expected +=
+				(operation[0] == '-') - (operation[1] == '-' && !has(node->void_deletes[i], t));
+	}
+	return model_plant == FORGET_VOID || node->rows[0] + node->rows[1] + node->rows[2] == expected;
 }
 
 /* Try everything that can happen next on a node. */
 static bool
 node_explore(const State *state, int node, int depth)
 {
-	for (int kind = 0; kind < setting->kinds && state->written < setting->transactions; kind++)
+	Set applied = state->nodes[node].applied;
+
+	for (int kind = 0; kind < setting->nkinds && state->written < setting->transactions; kind++)
 	{
 		State next = *state;
 
-		model_event(depth, kinds[kind], state->written, node);
+		model_event(depth, setting->kinds[kind], state->written, node);
 		if (client_commit(&next, node, kind) && !explore(&next, depth + 1))
 			return false;
 	}
@@ -243,11 +432,13 @@ node_explore(const State *state, int node, int depth)
 	{
 		State next = *state;
 
-		if (has(state->applied[node], t) || (state->past[t] & ~state->applied[node]) != 0)
+		if (has(applied, t) || (state->past[t] & ~applied) != 0)
 			continue;
 		model_event(depth, "apply", t, node);
-		if (!apply(&next, node, t))
+		if (!apply(&next, &next.nodes[node], t))
 			return model_wrong("a delete misses its row, and nothing else has taken it", depth + 1);
+		if (!has_right_count(&next, &next.nodes[node]))
+			return model_wrong("the number of rows is wrong", depth + 1);
 		if (!explore(&next, depth + 1))
 			return false;
 	}
@@ -257,6 +448,7 @@ node_explore(const State *state, int node, int depth)
 static bool
 explore(const State *state, int depth)
 {
+	const Node *nodes = state->nodes;
 	int writers = 0;
 
 	if (!seen_is_new(state, sizeof *state))
@@ -265,7 +457,8 @@ explore(const State *state, int depth)
 	{
 		for (int b = 0; b < a; b++)
 		{
-			if (state->applied[a] == state->applied[b] && state->rows[a] != state->rows[b])
+			if (nodes[a].applied == nodes[b].applied &&
+				memcmp(nodes[a].rows, nodes[b].rows, sizeof nodes[a].rows) != 0)
 				return model_wrong("two nodes have the same transactions and other rows", depth);
 		}
 	}
@@ -290,7 +483,11 @@ all_right(void)
 
 		setting = &settings[i];
 		memset(&start, 0, sizeof start);
-		memset(start.rows, setting->rows, sizeof start.rows);
+		for (int node = 0; node < MAX_NODES; node++)
+		{
+			for (const char *value = setting->rows; *value != '\0'; value++)
+				start.nodes[node].rows[*value - 'x']++;
+		}
 		seen_clear();
 		right = explore(&start, 0);
 		if (model_plant == NOTHING)

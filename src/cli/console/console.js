@@ -386,6 +386,12 @@ function conflictDraw(conflict) {
 		table(['', ...columns.map(c => c.name)], rows.filter(Boolean)));
 }
 
+function lostWorkDraw({status, since, description, hint}) {
+	return html('article', {},
+		html('p', {}, badge(status), ' ', html('span', {class: 'faint'}, moment(since)), ` ${description}`),
+		hint.split('\n').map(command => html('p', {class: 'faint'}, html('code', {}, command))));
+}
+
 function progressShow(nodes) {
 	const joins = nodes.filter(node => node.join).map(({node_name, join}) => html('article', {},
 		html('p', {}, html('b', {}, node_name), ` joins: ${join.phase}`),
@@ -477,6 +483,9 @@ async function rowsUpdate() {
 	} catch (error) {
 		cardShow('rows', part('conflicts').hasChildNodes() ? note(`They are not shown: ${error.message}`) : []);
 	}
+	// the card above says why a request has failed
+	if (!document.hidden)
+		cardShow('lost', (await get('lost-work').catch(() => [])).map(lostWorkDraw));
 	setTimeout(rowsUpdate, ROWS_POLL_MS);
 }
 

@@ -48,6 +48,7 @@
 #include "apply/group/large.h"
 #include "apply/write/notifications.h"
 #include "apply/fail/overdue.h"
+#include "apply/orphan_search.h"
 #include "apply/start.h"
 #include "apply/upkeep.h"
 #include "conflict/displaced_follow.h"
@@ -64,6 +65,7 @@
 #include "node/workers/worker.h"
 #include "query/old_blockers.h"
 #include "rights/actor.h"
+#include "rows/key_notes.h"
 #include "rows/row.h"
 #include "rows/row_decode.h"
 #include "rows/triggers.h"
@@ -80,6 +82,7 @@
 #include "tables/replicated.h"
 #include "versions/key_index.h"
 #include "versions/xid_versions.h"
+#include "versions/key_versions.h"
 #include "wal/barrier.h"
 
 #define SLICE_TRANSACTIONS 100 /* of one origin, in one time slice */
@@ -160,6 +163,7 @@ rp_apply_main(Datum dboid)
 	rp_apply_report_active(false);
 	rp_overdue_watch(&commit);
 	rp_owners_keep_session_user();
+	rp_notes_are_wanted = true;
 	rp_apply_wait_until_ready(node);
 	rp_apply_free_slots(node);
 	members_refresh();
@@ -516,6 +520,7 @@ follow_up(void)
 	done |= rp_tracked_follow_up(node);
 	due_us[1] = rp_tracked_due_us();
 	done |= !rp_may_have_voids(node) && rp_column_values_follow_up(node);
+	done |= rp_orphan_search_follow_up(node);
 	rp_waits_limit(0, 0);
 	if (done)
 		last_commit = XactLastCommitEnd;
@@ -670,6 +675,18 @@ transaction_failed(int slot, bool overdue)
 		FreeErrorData(error);
 		return false;
 	}
+	if (error->sqlerrcode == RP_LOG_IS_LONG)
+	{
+		FlushErrorState();
+		rp_commit_undo(&commit);
+		rp_apply_wake_by(rp_monotonic_us()); /* after the other origins have had their turn */
+		FreeErrorData(error);
+		return false;
+	}
+	/* an operator may mend a table. But deadlocks are frequent, and reading the logs again is slow
+	 */
+	if (!deadlock && error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE)
+		rp_key_versions_invalidate();
 	if (rp_overdue_is_misplaced() || rp_overdue_is_late())
 	{
 		transaction_locate(origin, overdue);

@@ -33,6 +33,7 @@
 #include "node/workers/worker.h"
 #include "versions/log_pass.h"
 #include "versions/own_log.h"
+#include "versions/removals.h"
 #include "wal/barrier.h"
 
 #define READY_RECHECK_MS 1000
@@ -103,6 +104,7 @@ indexes_load(RpNode *node)
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* our tables are locked in the same order as by DROP EXTENSION, which avoids deadlocks */
 	rp_siblings_load();
+	rp_removals_reset(node);
 	rp_displaced_load(node);
 	for (int slot = 1; slot < node->nmembers; slot++)
 	{

@@ -35,6 +35,7 @@
 #include "conflict/key_set.h"
 #include "conflict/siblings.h"
 #include "conflict/unverified.h"
+#include "conflict/void_steps.h"
 #include "membership/origins.h"
 #include "membership/release.h"
 #include "node/progress/leadership.h"
@@ -49,6 +50,7 @@
 #include "support/spill.h"
 #include "tables/dropped.h"
 #include "versions/key_index.h"
+#include "versions/key_versions.h"
 #include "versions/log_lookup.h"
 
 #define CHECK_INTERVAL_MS 1000
@@ -81,6 +83,7 @@ rp_apply_upkeep(RpNode *node)
 	rp_pool_upkeep();
 	rp_read_ahead_upkeep();
 	rp_log_lookup_upkeep();
+	rp_key_versions_upkeep();
 	stats_report();
 }
 
@@ -205,6 +208,7 @@ forget(RpNode *node)
 		rp_concurrent_rows_sweep();
 		StartTransactionCommand();
 		rp_conflict_prune();
+		rp_void_steps_prune(node);
 		CommitTransactionCommand();
 	}
 	if (pg_atomic_read_u64(&node->stats->spilled_bytes) != rp_spill_file_bytes())

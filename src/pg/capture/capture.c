@@ -624,12 +624,7 @@ commit_account(RpCapture *capture, XLogRecPtr end)
 		commit_remote(capture, slot);
 	/* a displaced row of this node has returned, under its old version */
 	else if (slot == RP_SELF)
-	{
-		RpVersionEntry entry = {RP_SELF, commit->origin_lsn, commit->origin_timestamp,
-								.returned = true};
-
-		rp_capture_versions_put(commit, &entry);
-	}
+		remote_versions_put(capture, slot);
 }
 
 /*
@@ -670,7 +665,7 @@ grouped_version(RpCapture *capture, const RpGroupedTransaction *grouped, int slo
 	if (grouped->origin != InvalidRepOriginId)
 		slot = rp_capture_origin_slot(capture, grouped->origin);
 	/* an origin is dropped only when the slot is confirmed beyond its last commit */
-	if (slot <= RP_SELF)
+	if (slot < RP_SELF)
 		elog(ERROR, "replication origin %u of a commit group is unknown", grouped->origin);
 	return (RpVersionEntry) {(uint16) slot, grouped->version.seq, grouped->version.stamp};
 }
@@ -682,10 +677,16 @@ remote_versions_put(RpCapture *capture, int slot)
 	const RpCommitRecord *commit = &capture->commit;
 	const RpCommitGroupNote *note = &capture->commit_group;
 	RpVersionEntry entry = {(uint16) slot, commit->origin_lsn, commit->origin_timestamp};
+	/* release 0.2.0 cannot read this flag */
+	bool may_have_merged = capture->decoding->reader->ReadRecPtr < capture->started_lsn &&
+						   capture->protocol >= P2P_PROTOCOL_SHAPES;
+	/* the commit has displaced rows that return (conflict/displaced_return.c) */
+	bool returned = capture->caught_up && (slot == RP_SELF || entry.seq <= capture->captured[slot]);
 
+	entry.may_have_merged = may_have_merged;
+	entry.returned = returned;
 	if (!is_commit_group(note, commit))
 	{
-		entry.returned = capture->caught_up && entry.seq <= capture->captured[slot];
 		rp_capture_versions_put(commit, &entry);
 		return;
 	}
@@ -698,6 +699,8 @@ remote_versions_put(RpCapture *capture, int slot)
 			elog(ERROR, "subtransaction %u belongs to no transaction of its commit group",
 				 commit->subxacts[i]);
 		entry = grouped_version(capture, grouped, slot);
+		entry.may_have_merged = may_have_merged;
+		entry.returned = returned;
 		rp_versions_put(commit->full_xid + (int32) (commit->subxacts[i] - commit->xid), &entry);
 	}
 }
@@ -718,7 +721,8 @@ commit_remote(RpCapture *capture, int slot)
 		RpVersionEntry version = grouped_version(capture, &note->transactions[i], slot);
 
 		floor_raise(capture, version.stamp);
-		rp_capture_vector_raise(capture, version.slot, version.seq);
+		if (version.slot != RP_SELF)
+			rp_capture_vector_raise(capture, version.slot, version.seq);
 	}
 	capture->remote_commits++;
 	capture->applied_commits++;

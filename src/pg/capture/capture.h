@@ -194,6 +194,7 @@ typedef struct RpCapture
 	bool caches_may_be_stale;
 	int64 caches_reset_us;    /* monotonic time of the last reset of the system caches */
 	uint64 oldest_seq;        /* first seq in the log; 0 = the log is empty */
+	XLogRecPtr started_lsn;   /* the end of the WAL when this worker started */
 	XLogRecPtr synced_lsn;    /* LSN in the last durable position record of the log */
 	int64 synced_us;          /* monotonic time at which a position record was last flushed */
 	int remote_commits;       /* number of remote commits read since the last position record */

@@ -32,7 +32,7 @@
  * change is then discarded, and so is the description of a table that was being built.
  *
  *	  INSERT    the new row
- *	  UPDATE    the new row, all columns; the old key if it differs
+ *	  UPDATE    the new row, all columns; the old key if it differs; a shape (decode_shape.c)
  *	  DELETE    the old key
  *	  VALUES    the key and one column, from an insert into replp2p.sent_values
  *				(capture/value_sender.c)
@@ -78,6 +78,7 @@
 #include "capture/captured.h"
 #include "capture/decode.h"
 #include "capture/decode_relation.h"
+#include "capture/decode_shape.h"
 #include "capture/decode_toast.h"
 #include "capture/feed.h"
 #include "capture/memory.h"
@@ -131,6 +132,9 @@ static RpCapture *attached = NULL;
 static TransactionId subtransaction;
 /* The top transaction of the current change. */
 static TransactionId top_transaction;
+/* Those of a transaction that is decoded whole, and those of the current transaction. */
+static RpShapeNotes whole_notes;
+static RpShapeNotes *notes = &whole_notes;
 
 extern PGDLLEXPORT void _PG_output_plugin_init(OutputPluginCallbacks *callbacks);
 
@@ -240,6 +244,9 @@ plugin_begin(LogicalDecodingContext *ctx, ReorderBufferTXN *txn)
 
 	commit_check(capture, txn);
 	catalog_changes_check(capture, txn);
+	notes = &whole_notes;
+	notes->shape.table = notes->upserted = InvalidOid;
+	notes->has_on_conflict = false;
 	if (changes_catalogs || !rp_transaction_stays_in_memory(capture, txn->first_lsn))
 		capture->repeatable = false;
 	if (!changes_catalogs && !is_older_than_catalogs(capture, txn))
@@ -300,7 +307,7 @@ plugin_change(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, Relation relat
 	MemoryContext old = MemoryContextSwitchTo(capture->change_memory);
 
 	top_transaction = txn->xid;
-	entry = rp_decode_relation(relation);
+	entry = rp_decode_relation(relation, capture->protocol);
 	/* a row of this table can change what is replicated of other tables */
 	if (entry->is_rule)
 		rp_decode_rules_changed();
@@ -329,6 +336,7 @@ plugin_change(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, Relation relat
 		if (++changes % CHANGES_PER_CHECK == 0 && !PostmasterIsAlive())
 			proc_exit(1);
 	}
+	notes->has_on_conflict = false; /* also if the table is excluded */
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(capture->change_memory);
 }
@@ -357,7 +365,7 @@ plugin_truncate(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, int nrelatio
 
 		for (; i < nrelations && n < P2P_MAX_TRUNCATED; i++)
 		{
-			RpDecodeRelation *entry = rp_decode_relation(relations[i]);
+			RpDecodeRelation *entry = rp_decode_relation(relations[i], capture->protocol);
 
 			if (entry->is_rule)
 				rp_decode_rules_changed();
@@ -384,8 +392,12 @@ static void
 plugin_message(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, XLogRecPtr lsn,
 			   bool transactional, const char *prefix, Size size, const char *message)
 {
-	Assert(size == sizeof(RpNotedValue));
-	rp_decode_toast_expect((const RpNotedValue *) message, txn->xid);
+	const RpFedNote *note = (const RpFedNote *) message;
+
+	if (note->kind == RP_WAL_NOTE_VALUE || note->kind == RP_WAL_NOTE_REFERENCE)
+		rp_decode_toast_expect(&note->value, txn->xid);
+	else
+		rp_decode_shape_expect(notes, note->kind, &note->shape, size - offsetof(RpFedNote, shape));
 }
 
 /* End the transaction, if it has replicated changes. */
@@ -406,7 +418,7 @@ static void
 plugin_stream_start(LogicalDecodingContext *ctx, ReorderBufferTXN *txn)
 {
 	catalog_changes_check(ctx->output_plugin_private, txn);
-	rp_spool_start(ctx->output_plugin_private, txn->xid);
+	notes = rp_spool_start(ctx->output_plugin_private, txn->xid);
 }
 
 /* End the run. After an error in the transaction this may be in the middle of a change. */
@@ -588,7 +600,7 @@ put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change)
 	if (!RelationIsValid(table))
 		return;
 	capture->repeatable = false;
-	entry = rp_decode_relation(table);
+	entry = rp_decode_relation(table, capture->protocol);
 	if (column == RP_WHOLE_ROWS && chunk == 0 && entry->replicated)
 		put_reload(capture, entry);
 	deconstruct_array(array, BYTEAOID, -1, false, TYPALIGN_INT, &tuples, NULL, &n);
@@ -618,13 +630,13 @@ item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old
 	start = writer->length;
 	PG_TRY();
 	{
-		rp_body_reserve(capture, ITEM_OVERHEAD);
+		rp_body_reserve(capture, ITEM_OVERHEAD + sizeof(RpShapeNote));
 		if (tag == P2P_TAG_INSERT && new_row->is_loaded)
 			p2p_body_put_load(writer, entry->relno);
 		else if (tag == P2P_TAG_INSERT)
-			p2p_body_put_insert(writer, entry->relno);
+			rp_decode_put_insert(notes, writer, entry);
 		else if (tag == P2P_TAG_UPDATE)
-			p2p_body_put_update(writer, entry->relno, old_row != NULL);
+			rp_decode_put_update(notes, writer, entry, old_row != NULL);
 		else if (tag == P2P_TAG_VALUES)
 			p2p_body_put_values(writer, entry->relno);
 		else

@@ -4,12 +4,7 @@
  *	  table, as the historic snapshot shows it.
  *
  * Which tables. All tables that can be replicated (tables/replicated.c), except those in
- * replp2p.excluded_tables.
- *
- * Two tables contain our rules: replp2p.excluded_tables, and replp2p.table_handlers, which names
- * the counter columns and the tables with the handler by_column. Both are user catalog tables. So
- * capture can read them with the same historic snapshot as the columns, as they were when the
- * change was made.
+ * replp2p.excluded_tables. decode_rules.c reads that table, and replp2p.table_handlers.
  *
  * The name of the table's owner is sent, too. A receiver compares it with the owner of its own
  * table (rows/relation.c).
@@ -32,7 +27,6 @@
  */
 #include "postgres.h"
 
-#include "access/genam.h"
 #include "catalog/catalog.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
@@ -48,10 +42,10 @@
 #include "utils/syscache.h"
 
 #include "capture/decode_relation.h"
+#include "capture/decode_rules.h"
 #include "capture/value_sender.h"
 #include "query/catalog.h"
 #include "server/callbacks.h"
-#include "server/compat_values.h"
 #include "support/hash_table.h"
 #include "support/settings.h"
 #include "tables/excluded.h"
@@ -62,46 +56,17 @@
 /* The cache is emptied when it contains this many tables. */
 #define MAX_CACHED_RELATIONS 16384
 
-#define EXCLUSION_LIST "excluded_tables"
-#define HANDLER_LIST "table_handlers"
-
 static HTAB *relations = NULL;                 /* RpDecodeRelation by relid */
 static RpDecodeRelation *last_relation = NULL; /* entry that was last returned */
 static bool building = false;                  /* an entry is being filled, and incomplete */
 static bool holding = false;                   /* see "Holding" above */
 static bool forget_is_due = false;             /* an invalidation has arrived while holding */
 
-/* Columns of table_handlers. */
-#define ANUM_HANDLER_SETTING 8
-#define ANUM_HANDLER_RELATION 10
-#define ANUM_HANDLER_COLUMN 11
-
-/* A row of excluded_tables or table_handlers. */
-typedef struct Rule
-{
-	Oid relid;
-	AttrNumber subject; /* a counter column, or one of the following */
-} Rule;
-
-#define RULE_EXCLUDED 0
-#define RULE_BY_COLUMN (-1)
-
-/* All rules, as they were when they were last read. */
-static bool rules_valid = false;
-static Rule *rules = NULL;
-static int nrules = 0;
-static int max_rules = 0;
-
 static void relation_forget(Oid relid);
 static void relations_forget(void);
 static void relations_empty_if_full(void);
-static void relation_build(RpDecodeRelation *entry, Relation relation);
+static void relation_build(RpDecodeRelation *entry, Relation relation, uint8 protocol);
 static bool relation_is_replicated(RpDecodeRelation *entry, Relation relation);
-static bool rule_holds(Oid relid, AttrNumber subject);
-static bool exclusion_rule(HeapTuple tuple, TupleDesc desc, Rule *rule);
-static bool handler_rule(HeapTuple tuple, TupleDesc desc, Rule *rule);
-static void rules_load(const char *list_name,
-					   bool (*rule_of)(HeapTuple tuple, TupleDesc desc, Rule *rule));
 static void columns_build(RpDecodeRelation *entry, Relation relation, Bitmapset *key);
 static void column_build(RpDecodeColumn *column, Form_pg_attribute att, MemoryContext memory);
 static RpColumnForm form_of_send(Oid send, Form_pg_attribute att);
@@ -118,14 +83,14 @@ relations_create(void)
 
 /* Return the entry of relation. If it is not valid, build it again. */
 RpDecodeRelation *
-rp_decode_relation(Relation relation)
+rp_decode_relation(Relation relation, uint8 protocol)
 {
 	Oid relid = RelationGetRelid(relation);
 	RpDecodeRelation *entry = last_relation;
 	bool found;
 
 	Assert(HistoricSnapshotActive());
-	if (entry != NULL && entry->relid == relid && entry->valid)
+	if (entry != NULL && entry->relid == relid && entry->valid && entry->protocol == protocol)
 		return entry;
 
 	if (relations == NULL)
@@ -139,10 +104,10 @@ rp_decode_relation(Relation relation)
 		entry->memory = AllocSetContextCreate(TopMemoryContext, "replp2p decoded relation",
 											  ALLOCSET_SMALL_SIZES);
 	}
-	if (!entry->valid)
+	if (!entry->valid || entry->protocol != protocol)
 	{
 		building = true;
-		relation_build(entry, relation);
+		relation_build(entry, relation, protocol);
 		building = false;
 	}
 	last_relation = entry;
@@ -197,7 +162,7 @@ relation_forget(Oid relid)
 	if (entry != NULL)
 		entry->valid = false;
 	/* A rule for the table may have changed: read the rules again, too. */
-	rules_valid = false;
+	rp_decode_rules_forget();
 }
 
 /* Syscache callback: a schema, type or role has changed, so any entry may be stale. */
@@ -217,7 +182,7 @@ relations_forget(void)
 	hash_seq_init(&status, relations);
 	while ((entry = hash_seq_search(&status)) != NULL)
 		entry->valid = false;
-	rules_valid = false;
+	rp_decode_rules_forget();
 }
 
 /* If the cache is full, remove all entries, and free their memory. */
@@ -243,18 +208,20 @@ relations_empty_if_full(void)
  * meanwhile, the entry is then built again at its next use.
  */
 static void
-relation_build(RpDecodeRelation *entry, Relation relation)
+relation_build(RpDecodeRelation *entry, Relation relation, uint8 protocol)
 {
 	Oid relid = entry->relid;
 	MemoryContext memory = entry->memory;
 	MemoryContext old;
 	Bitmapset *key;
+	bool has_default;
 
 	MemoryContextReset(memory);
 	memset(entry, 0, sizeof(*entry));
 	entry->relid = relid;
 	entry->memory = memory;
 	entry->valid = true;
+	entry->protocol = protocol;
 	entry->replicated = relation_is_replicated(entry, relation);
 	if (!entry->replicated)
 		return;
@@ -263,7 +230,14 @@ relation_build(RpDecodeRelation *entry, Relation relation)
 	key = rp_relation_key(relation);
 	entry->has_key = !bms_is_empty(key);
 	entry->full = relation->rd_rel->relreplident == REPLICA_IDENTITY_FULL || !entry->has_key;
-	entry->by_column = entry->full && entry->has_key && rule_holds(relid, RULE_BY_COLUMN);
+	entry->by_column =
+		entry->full && entry->has_key && rp_decode_rules_have(relid, RP_RULE_BY_COLUMN);
+	has_default = protocol >= P2P_PROTOCOL_SHAPES &&
+				  RelationGetNamespace(relation) != rp_schema_oid() &&
+				  rp_decode_rules_by_statement(relid);
+	entry->by_statement = has_default && entry->has_key;
+	/* the later row wins a unique value, so to take it back would leave no row */
+	entry->is_voidable = has_default && !entry->has_key && !rp_has_constraint_index(relation);
 	entry->is_shell = rp_table_is_elsewhere(relid);
 	columns_build(entry, relation, key);
 	MemoryContextSwitchTo(old);
@@ -277,96 +251,16 @@ relation_is_replicated(RpDecodeRelation *entry, Relation relation)
 	const char *schema = get_namespace_name(RelationGetNamespace(relation));
 	bool ours = schema != NULL && strcmp(schema, RP_SCHEMA) == 0;
 
-	entry->is_rule = ours && (strcmp(name, EXCLUSION_LIST) == 0 || strcmp(name, HANDLER_LIST) == 0);
+	entry->is_rule =
+		ours && (strcmp(name, RP_EXCLUSION_LIST) == 0 || strcmp(name, RP_HANDLER_LIST) == 0);
 	entry->is_sent_values = ours && strcmp(name, RP_SENT_VALUES) == 0;
 	entry->keeps_no_rows =
 		ours && (strcmp(name, RP_SENT_SEQUENCE_MARKS) == 0 || strcmp(name, RP_SENT_CLOSURES) == 0 ||
-				 strcmp(name, RP_SENT_NOTIFICATIONS) == 0);
+				 strcmp(name, RP_SENT_NOTIFICATIONS) == 0 || strcmp(name, RP_SENT_EXEMPTIONS) == 0);
 	entry->is_schema_log = ours && strcmp(name, RP_SCHEMA_LOG) == 0;
 	return relation->rd_rel->relkind == RELKIND_RELATION &&
 		   rp_never_replicated_reason(entry->relid, relation->rd_rel) == NULL &&
-		   (ours || !rule_holds(entry->relid, RULE_EXCLUDED));
-}
-
-/* Is there such a rule in the current historic snapshot? */
-static bool
-rule_holds(Oid relid, AttrNumber subject)
-{
-	if (!rules_valid)
-	{
-		nrules = 0;
-		rules_valid = true;
-		rules_load(EXCLUSION_LIST, exclusion_rule);
-		rules_load(HANDLER_LIST, handler_rule);
-	}
-	for (int i = 0; i < nrules; i++)
-	{
-		if (rules[i].relid == relid && rules[i].subject == subject)
-			return true;
-	}
-	return false;
-}
-
-/* Read a rule from a row of excluded_tables. */
-static bool
-exclusion_rule(HeapTuple tuple, TupleDesc desc, Rule *rule)
-{
-	bool isnull;
-
-	rule->relid = DatumGetObjectId(rp_tuple_column(tuple, 1, desc, &isnull));
-	rule->subject = RULE_EXCLUDED;
-	return !isnull;
-}
-
-/*
- * Read a rule from a row of table_handlers; false: the row is neither about a counter nor about
- * by_column. Rows that a later one supersedes are read, too, which does no harm.
- */
-static bool
-handler_rule(HeapTuple tuple, TupleDesc desc, Rule *rule)
-{
-	bool isnull;
-	Datum setting = rp_tuple_column(tuple, ANUM_HANDLER_SETTING, desc, &isnull);
-	const char *name = isnull ? "" : TextDatumGetCString(setting);
-
-	rule->relid = DatumGetObjectId(rp_tuple_column(tuple, ANUM_HANDLER_RELATION, desc, &isnull));
-	rule->subject = DatumGetInt16(rp_tuple_column(tuple, ANUM_HANDLER_COLUMN, desc, &isnull));
-	if (strcmp(name, "by_column") != 0)
-		return strcmp(name, "counter") == 0 && rule->subject > 0;
-	rule->subject = RULE_BY_COLUMN;
-	return true;
-}
-
-/*
- * Add the rules of one table to `rules`. Like all tables in decoding, it is opened without a lock.
- */
-static void
-rules_load(const char *list_name, bool (*rule_of)(HeapTuple tuple, TupleDesc desc, Rule *rule))
-{
-	Oid schema = rp_schema_oid();
-	Oid relid = OidIsValid(schema) ? get_relname_relid(list_name, schema) : InvalidOid;
-	Relation list = OidIsValid(relid) ? RelationIdGetRelation(relid) : NULL;
-	SysScanDesc scan;
-	HeapTuple tuple;
-
-	if (!RelationIsValid(list))
-		return;
-	scan = systable_beginscan(list, InvalidOid, false, NULL, 0, NULL);
-	while ((tuple = systable_getnext(scan)) != NULL)
-	{
-		if (nrules == max_rules)
-		{
-			max_rules = Max(64, max_rules * 2);
-			if (rules == NULL)
-				rules = MemoryContextAlloc(TopMemoryContext, max_rules * sizeof(Rule));
-			else
-				rules = repalloc_huge(rules, max_rules * sizeof(Rule));
-		}
-		if (rule_of(tuple, RelationGetDescr(list), &rules[nrules]))
-			nrules++;
-	}
-	systable_endscan(scan);
-	RelationClose(list);
+		   (ours || !rp_decode_rules_have(entry->relid, RP_RULE_EXCLUDED));
 }
 
 /* Describe the columns that are sent. The caller has switched to the entry's memory. */
@@ -375,6 +269,8 @@ columns_build(RpDecodeRelation *entry, Relation relation, Bitmapset *key)
 {
 	TupleDesc desc = RelationGetDescr(relation);
 	P2pRelation *description = &entry->description;
+	uint8 key_flags = P2P_COLUMN_KEY | (entry->by_statement ? P2P_COLUMN_BY_STATEMENT : 0);
+	uint8 other_flags = entry->is_voidable ? P2P_COLUMN_VOIDABLE : 0;
 	P2pWriter counter;
 	int n = 0;
 
@@ -401,9 +297,9 @@ columns_build(RpDecodeRelation *entry, Relation relation, Bitmapset *key)
 		rp_sent_type_set(column, att->atttypid, att->atttypmod);
 		entry->columns[n].attno = i;
 		entry->columns[n].key = bms_is_member(i + 1, key);
-		entry->columns[n].counter = entry->full && rule_holds(entry->relid, i + 1);
+		entry->columns[n].counter = entry->full && rp_decode_rules_have(entry->relid, i + 1);
 		entry->has_counters |= entry->columns[n].counter;
-		column->flags = entry->columns[n].key ? P2P_COLUMN_KEY : 0;
+		column->flags = entry->columns[n].key ? key_flags : other_flags;
 		column_build(&entry->columns[n], att, entry->memory);
 		n++;
 	}

@@ -74,6 +74,9 @@ typedef struct RpDecodeRelation
 	bool is_shell;
 	bool has_counters; /* the table has counter columns; implies `full` */
 	bool by_column;    /* the table has this conflict handler; implies `full` */
+	bool by_statement; /* likewise, and all members know that handler */
+	bool is_voidable;  /* the same for a table without a key: see P2P_COLUMN_VOIDABLE */
+	uint8 protocol;    /* for which the entry was built */
 
 	/* RpBody.number of the last body that describes the table. */
 	uint64 body;
@@ -94,7 +97,7 @@ typedef struct RpDecodeRelation
  * Return the cache entry of an open relation, and build the entry if it is missing or stale. The
  * pointer is valid until the next call. Only decoding callbacks may call this.
  */
-RpDecodeRelation *rp_decode_relation(Relation relation);
+RpDecodeRelation *rp_decode_relation(Relation relation, uint8 protocol);
 /*
  * Keep the entries as they are until rp_decode_relations_release(). Call this only before the
  * changes of a transaction that all see the same catalogs.

@@ -11,7 +11,7 @@
 #include "capture/decode_relation.h"
 #include "wal/wal_note.h"
 
-/* What a note says of a value. feed.c gives this to decoding as a message. */
+/* What a note says of a value. */
 typedef struct RpNotedValue
 {
 	RpReferenceNote toast;

@@ -11,7 +11,7 @@
  * guard/speculation.c refuses such a write to clients.
  *
  * Logical messages. Decoding reads thousands of spilled changes back at once, whatever their size.
- * So it gets no message of a user. Our own ones contain only the position of a TOAST value.
+ * So it gets no message of a user. Our own ones are small: RpFedNote.
  *
  * Cache invalidations. Decoding keeps those of a transaction in one array of at most 1 GB, even
  * those of aborted subtransactions. We replace a long array by a short one that resets all caches.
@@ -40,7 +40,6 @@
 #include "replication/snapbuild.h"
 #include "utils/memutils.h"
 
-#include "capture/decode_toast.h"
 #include "capture/feed.h"
 #include "capture/open_transactions.h"
 #include "capture/unsendable.h"
@@ -100,6 +99,13 @@ heap_event(XLogReaderState *reader)
 	}
 }
 
+/* Return whether the current record was not written by apply. */
+static bool
+is_local(LogicalDecodingContext *decoding)
+{
+	return !decoding->callbacks.filter_by_origin_cb(decoding, XLogRecGetOrigin(decoding->reader));
+}
+
 /*
  * Feed a change of a table in this database. While decoding waits for the result of a speculative
  * insertion, the output_plugin_private of the top-level transaction is the xid of that insertion.
@@ -121,13 +127,16 @@ change_feed(RpCapture *capture, HeapEvent event)
 	if (event == SPECULATION_SUCCEEDS && xid != awaited)
 	{
 		/* a row of apply would not have been sent anyway */
-		if (top != NULL &&
-			!decoding->callbacks.filter_by_origin_cb(decoding, XLogRecGetOrigin(decoding->reader)))
+		if (top != NULL && is_local(decoding))
 			rp_unsendable_note(
 				top->xid, XLogRecGetXid(decoding->reader), "a row of INSERT ... ON CONFLICT",
 				"A function of an index has written to a table during the insertion.");
 		return;
 	}
+	/* the plugin gets the row when it is confirmed, so right after this note */
+	if (event == SPECULATION_SUCCEEDS && is_local(decoding) && !rp_record_is_obsolete(capture))
+		rp_reorder_message_queue(decoding, &(RpFedNote) {RP_WAL_NOTE_ON_CONFLICT},
+								 offsetof(RpFedNote, shape) + RP_SHAPE_NOTE_SIZE(0));
 	LogicalDecodingProcessRecord(decoding, decoding->reader);
 	/* without a snapshot, decoding ignores the transaction */
 	if (event == SPECULATION_BEGINS &&
@@ -143,17 +152,26 @@ invalidations_shorten(ReorderBufferTXN *txn)
 		rp_reorder_invalidate_all(txn);
 }
 
-/* Let the plugin see the position of the current note, in order with its transaction's changes. */
+/* Let the plugin see a note of a client, in order with its transaction's changes. */
 static void
-value_note_feed(LogicalDecodingContext *decoding, const RpWalNote *note)
+note_feed(LogicalDecodingContext *decoding, const RpWalNote *note)
 {
-	RpNotedValue value = {.toast.id = note->toast.id};
+	RpFedNote fed;
+	Size size = sizeof(fed.value);
 
+	fed.kind = note->kind;
 	if (note->kind == RP_WAL_NOTE_VALUE)
-		value.lsn = decoding->reader->ReadRecPtr;
+		fed.value = (RpNotedValue) {{note->toast.id}, decoding->reader->ReadRecPtr};
+	else if (note->kind == RP_WAL_NOTE_REFERENCE)
+		fed.value = (RpNotedValue) {note->toast};
+	else if (note->kind == RP_WAL_NOTE_SHAPE || note->kind == RP_WAL_NOTE_UPSERT)
+	{
+		size = Min(note->length, sizeof(fed.shape));
+		memcpy(&fed.shape, note->bytes, size);
+	}
 	else
-		value.toast = note->toast;
-	rp_reorder_message_queue(decoding, &value, sizeof(value));
+		return;
+	rp_reorder_message_queue(decoding, &fed, offsetof(RpFedNote, value) + size);
 }
 
 static bool
@@ -174,10 +192,8 @@ other_feed(RpCapture *capture)
 	if (XLogRecGetRmid(reader) == RM_LOGICALMSG_ID)
 		rp_reorder_message_hide(decoding);
 	LogicalDecodingProcessRecord(decoding, reader);
-	if (rp_wal_note_parse(reader, &note) &&
-		(note.kind == RP_WAL_NOTE_VALUE || note.kind == RP_WAL_NOTE_REFERENCE) &&
-		!rp_record_is_obsolete(capture))
-		value_note_feed(decoding, &note);
+	if (rp_wal_note_parse(reader, &note) && !rp_record_is_obsolete(capture))
+		note_feed(decoding, &note);
 	if (is_xact_record(reader, XLOG_XACT_INVALIDATIONS))
 		invalidations_shorten(rp_reorder_top_transaction(decoding));
 }

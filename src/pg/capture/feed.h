@@ -8,6 +8,18 @@
 #include "postgres.h"
 
 #include "capture/capture.h"
+#include "capture/decode_toast.h"
+
+/* A note of a client, as a message for the output plugin. It ends with the bytes in use. */
+typedef struct RpFedNote
+{
+	RpWalNoteKind kind;
+	union
+	{
+		RpNotedValue value; /* VALUE, REFERENCE */
+		RpShapeNote shape;  /* SHAPE, UPSERT */
+	};
+} RpFedNote;
 
 /*
  * Let the server decode the record that capture has just read. This calls the output plugin, and

@@ -380,6 +380,7 @@ position_restore(RpCapture *capture, const RpLogEnd *end)
 	capture->schema_seq = capture->seq;
 	capture->captured[RP_SELF] = capture->seq;
 	(void) p2p_vector_set(&capture->vector, &capture->identity.self, capture->seq);
+	capture->started_lsn = GetXLogInsertRecPtr();
 	capture->synced_lsn = end->has_position ? capture->start_lsn : InvalidXLogRecPtr;
 	capture->synced_us = rp_monotonic_us();
 }

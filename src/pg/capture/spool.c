@@ -80,6 +80,7 @@ struct RpSpool
 	uint32 nchunks;
 	uint32 max_chunks;
 	int64 rows;
+	RpShapeNotes notes;
 
 	/* Subtransactions with changes, in the order of their first changes. */
 	SubxactStart *starts;
@@ -123,7 +124,7 @@ rp_spools_open(RpCapture *capture)
 }
 
 /* Open the spool of a transaction, whose changes follow. */
-void
+RpShapeNotes *
 rp_spool_start(RpCapture *capture, TransactionId xid)
 {
 	RpSpool *spool = spool_of(capture, xid);
@@ -132,6 +133,7 @@ rp_spool_start(RpCapture *capture, TransactionId xid)
 	capture->spool = spool != NULL ? spool : spool_make(capture, xid);
 	capture->out = &capture->chunk;
 	complete = 0;
+	return &capture->spool->notes;
 }
 
 /* Return the spool of a transaction, or NULL. */

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "capture/capture.h"
+#include "capture/decode_shape.h"
 
 /*
  * Create the folder for spool files, and the empty hash table capture->spools. Files that an
@@ -16,9 +17,9 @@
 void rp_spools_open(RpCapture *capture);
 /*
  * Open or create the spool of the running transaction xid. Decoded changes then go to this spool
- * instead of capture->body, until rp_spool_stop().
+ * instead of capture->body, until rp_spool_stop(). Return its notes, which last from run to run.
  */
-void rp_spool_start(RpCapture *capture, TransactionId xid);
+RpShapeNotes *rp_spool_start(RpCapture *capture, TransactionId xid);
 /*
  * Write the buffered changes to the file of the open spool, and direct decoded changes to
  * capture->body again. An incomplete change is discarded.

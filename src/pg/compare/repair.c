@@ -78,6 +78,7 @@
 #include "rows/deferred.h"
 #include "rows/row.h"
 #include "rows/triggers.h"
+#include "schema/exemptions.h"
 #include "schema/late_rows/translate.h"
 #include "server/compat_origins.h"
 #include "server/compat_version.h"
@@ -808,6 +809,10 @@ table_repair(void *arg)
 	}
 	if (was_aside && left == 0)
 		aside_forget(repair);
+	/* a repair writes rows without a check of their foreign keys */
+	transaction_begin(repair);
+	rp_exemptions_recheck(repair->relid);
+	transaction_end(repair);
 }
 
 /* Run the worker that repairs a table. */

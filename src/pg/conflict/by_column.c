@@ -13,18 +13,13 @@
  * The row is computed from the rows of the siblings, and never from the row in the table. That row
  * may be the winner's whole row, because an earlier merge was refused on this node only.
  *
- * No node has ever stored the merged row, so it is tried here like a client's row. If a constraint
- * or an expression rejects it, the row is the winner's. Columns with a merge keep their result
- * even then: a counter could not get its sum back later.
+ * If a constraint or an expression rejects the merged row, the row is the winner's. Columns with a
+ * merge keep their result even then: a counter could not get its sum back later.
  *
  * Called by tracked.c.
  */
 #include "postgres.h"
 
-#include "catalog/index.h"
-#include "executor/executor.h"
-#include "executor/nodeModifyTable.h"
-#include "utils/datum.h"
 #include "utils/rel.h"
 
 #include "p2p_archive.h"
@@ -32,16 +27,10 @@
 #include "conflict/by_column.h"
 #include "conflict/key_set.h"
 #include "conflict/merge_columns.h"
-#include "conflict/merge_function.h"
+#include "conflict/merged_row.h"
 #include "conflict/unverified.h"
-#include "support/settings.h"
-#include "support/time_limit.h"
 
 static P2pKeySet set_with_recalled(const RpTrackedKey *t, int natts);
-static bool column_take(RpImage *row, const RpImage *from, Form_pg_attribute att);
-static bool row_may_be_rejected(const RpOpenRelation *open);
-static void row_try(void *arg);
-static void index_try(Relation index, TupleTableSlot *row, EState *estate);
 static bool crosses_counter_change(const RpTrackedKey *t, const RpColumnMerge *merge);
 static bool is_across(const P2pKeyVersion *other, const P2pKeyVersion *newcomer,
 					  const RpColumnMerge *merge);
@@ -70,14 +59,13 @@ rp_by_column_merge(RpTrackedKey *t)
 			rp_merge_obeyed(t->handlers, a + 1, t->winner) != RP_MERGE_NONE)
 			continue;
 		/* rp_merge_columns() has also set the columns of counters that the winner does not obey */
-		(void) column_take(whole, rp_tracked_image(t, t->winner), att);
-		(void) column_take(t->row, whole, att);
-		differs |= column_take(t->row, rp_tracked_image(t, sources[a]), att);
+		(void) rp_image_take(whole, rp_tracked_image(t, t->winner), att);
+		(void) rp_image_take(t->row, whole, att);
+		differs |= rp_image_take(t->row, rp_tracked_image(t, sources[a]), att);
 	}
-	if (differs && row_may_be_rejected(t->open))
-		t->message = rp_merge_guarded(row_try, t,
-									  psprintf("a constraint of table \"%s\"",
-											   RelationGetRelationName(t->open->rel)));
+	t->open->has_mixed_row |= differs;
+	if (differs)
+		t->message = rp_merged_row_try(t->open, t->row);
 	if (t->message != NULL)
 		t->row = whole;
 	t->merged = t->message == NULL && (t->merged || differs);
@@ -107,83 +95,6 @@ set_with_recalled(const RpTrackedKey *t, int natts)
 			(void) p2p_keyset_add(&set, recalled[i]);
 	}
 	return set;
-}
-
-/* Set a column of row to that of another one. Return whether it had a different value. */
-static bool
-column_take(RpImage *row, const RpImage *from, Form_pg_attribute att)
-{
-	int a = att->attnum - 1;
-
-	if (row->isnull[a] == from->isnull[a] &&
-		(row->isnull[a] || row->values[a] == from->values[a] ||
-		 datum_image_eq(row->values[a], from->values[a], att->attbyval, att->attlen)))
-		return false;
-	row->values[a] = from->values[a];
-	row->isnull[a] = from->isnull[a];
-	return true;
-}
-
-/* Return whether the table can reject a row although it accepts each of its values. */
-static bool
-row_may_be_rejected(const RpOpenRelation *open)
-{
-	TupleDesc desc = RelationGetDescr(open->rel);
-	bool may = open->rel->rd_rel->relispartition || (desc->constr && desc->constr->num_check > 0);
-
-	for (int a = 0; a < desc->natts; a++)
-		may |= TupleDescAttr(desc, a)->attgenerated != '\0';
-	for (int i = 0; i < open->result->ri_NumIndices; i++)
-	{
-		const IndexInfo *info = open->result->ri_IndexRelationInfo[i];
-
-		may |= info->ii_Expressions != NIL || info->ii_Predicate != NIL;
-	}
-	return may;
-}
-
-/*
- * Callback of rp_merge_guarded(): raise the ERROR that a client would get for t->row. The executor
- * state is a new one, because an ERROR can leave it half built.
- */
-static void
-row_try(void *arg)
-{
-	const RpTrackedKey *t = arg;
-	Relation rel = t->open->rel;
-	TupleConstr *constraints = RelationGetDescr(rel)->constr;
-	EState *estate = CreateExecutorState();
-	ResultRelInfo *result = makeNode(ResultRelInfo);
-	TupleTableSlot *row = MakeSingleTupleTableSlot(RelationGetDescr(rel), &TTSOpsVirtual);
-	int outer_limit = rp_time_limit_begin(rp_change_timeout_ms);
-
-	InitResultRelInfo(result, rel, 0, NULL, 0);
-	rp_image_to_slot(t->row, row)->tts_tableOid = RelationGetRelid(rel);
-	if (constraints != NULL && constraints->has_generated_stored)
-		ExecComputeStoredGenerated(result, estate, row, CMD_INSERT);
-	if (constraints != NULL)
-		ExecConstraints(result, row, estate);
-	if (rel->rd_rel->relispartition)
-		(void) ExecPartitionCheck(result, row, estate, true);
-	for (int i = 0; i < t->open->result->ri_NumIndices; i++)
-		index_try(t->open->result->ri_IndexRelationDescs[i], row, estate);
-	rp_time_limit_end(outer_limit);
-	ExecDropSingleTupleTableSlot(row);
-	FreeExecutorState(estate);
-}
-
-/* Evaluate the predicate and the expressions of an index for a row. */
-static void
-index_try(Relation index, TupleTableSlot *row, EState *estate)
-{
-	IndexInfo *info = BuildIndexInfo(index);
-	ExprContext *context = GetPerTupleExprContext(estate);
-	Datum values[INDEX_MAX_KEYS];
-	bool isnull[INDEX_MAX_KEYS];
-
-	context->ecxt_scantuple = row;
-	if (ExecQual(ExecPrepareQual(info->ii_Predicate, estate), context))
-		FormIndexDatum(info, row, estate, values, isnull);
 }
 
 /*

@@ -24,28 +24,55 @@
  * discarded if the definition of one of its tables changes, because the hashes depend on the
  * columns.
  *
- * Called by apply/write/keyless.c, in a transaction.
+ * Only the marks of void changes (void_steps.c) do not come from the logs. They are read when the
+ * index is built, so the index is discarded if a transaction that has added one aborts. Only the
+ * apply worker adds them, and no other process may rely on them.
+ *
+ * Called by apply/write/keyless.c and void_updates.c, in a transaction.
  */
 #include "postgres.h"
 
+#include "access/transam.h"
+#include "access/xact.h"
+#include "common/hashfn.h"
 #include "utils/memutils.h"
+#include "utils/rel.h"
 
 #include "p2p_bag.h"
 #include "p2p_stamp.h"
 
 #include "conflict/concurrent_rows.h"
+#include "conflict/unverified.h"
+#include "conflict/void_steps.h"
 #include "node/progress/progress.h"
 #include "server/callbacks.h"
 #include "support/spill_table.h"
+#include "tables/replica_identity.h"
+#include "versions/key_index.h"
 #include "versions/log_pass.h"
+#include "versions/step.h"
 #include "wal/barrier.h"
 
 StaticAssertDecl(RP_MAX_MEMBERS <= P2P_BAG_MAX_ORIGINS, "a slot is the number of an origin");
 
+/* A delete that is not void, or the first half of such an update. */
+typedef struct Delete
+{
+	struct Delete *earlier; /* of the same transaction and values */
+	uint32 number;
+	bool has_new_row; /* that can be void */
+	RpKeyHash new_row;
+} Delete;
+
+/* What one transaction has done to the rows of certain values. */
 typedef struct Change
 {
-	P2pBagChange bag; /* its origin is a slot */
+	P2pBagChange bag; /* with the void steps; its origin is a slot */
 	P2pStamp stamp;
+	uint32 void_inserts;
+	uint32 void_deletes;
+	bool is_voidable;
+	Delete *last_delete;
 } Change;
 
 typedef struct EntryKey
@@ -64,6 +91,15 @@ typedef struct Entry
 	uint64 generation; /* of the index when survivors was computed; 0: never */
 	uint32 survivors;  /* cached result of rp_concurrent_survivors() */
 } Entry;
+
+/* The changes of an entry that a query covers, in the order that the core needs. */
+typedef struct Bag
+{
+	uint32 n;
+	Change **changes;
+	P2pBagChange *counts; /* of each change, without its void steps */
+	uint32 *scratch;
+} Bag;
 
 /* The part of a member's log that is in the index. */
 typedef struct Range
@@ -85,11 +121,15 @@ typedef struct ConcurrentIndex
 	MemoryContext memory;
 	RpNode *node;
 	int nmembers;
-	bool stale;           /* the next query must discard the index */
-	bool used;            /* since the last sweep */
-	List *tables;         /* OIDs */
-	List *unclear;        /* OIDs of the tables that were changed while they had a key */
-	RpSpillTable entries; /* its spill also has their changes and deps */
+	bool stale;              /* the next query must discard the index */
+	bool used;               /* since the last sweep */
+	bool may_be_stale;       /* the relation cache has reported a change */
+	uint64 definitions;      /* definitions_hash() */
+	List *tables;            /* OIDs */
+	List *unclear;           /* OIDs of the tables that were changed while they had a key */
+	RpSpillTable entries;    /* its spill also has their changes and deps */
+	RpSpillTable voids;      /* RpVoidStep, as they were when the index was begun */
+	TransactionId voided_by; /* the last local transaction that has made a step void */
 	Range ranges[RP_MAX_MEMBERS];
 	Bounds bounds;         /* of the last query */
 	P2pVersion truncated;  /* of the last query */
@@ -101,24 +141,28 @@ typedef struct ConcurrentIndex
 
 static ConcurrentIndex *recent = NULL;
 
-static Entry *entry_find(const RpConcurrentQuery *query);
+static RpSlotVersion version_of(const Change *change);
+static Entry *entry_find(const RpConcurrentQuery *query, bool with_own);
 static bool change_counts(const Change *change);
-static int change_compare(const void *a, const void *b);
-static void bounds_find(const RpConcurrentQuery *query, Bounds *bounds);
+static Bag bag_make(const Entry *entry);
+static void bag_free(const Bag *bag);
+static void bounds_find(const RpConcurrentQuery *query, bool with_own, Bounds *bounds);
 static bool recent_covers(const RpConcurrentQuery *query, const Bounds *bounds);
 static void recent_begin(const RpConcurrentQuery *query, const Bounds *bounds);
 static void recent_forget(void);
 static void table_changed(Oid relid);
+static uint64 definitions_hash(const List *tables);
+static void recent_check(void);
 static void range_extend(int slot, uint64 last_seq);
 static bool item_visit(const RpPassItem *item, void *arg);
 static void transaction_begin(const RpPassItem *item);
-static void row_note(const RpPassItem *item, const P2pValue *values, bool is_insert);
+static void rows_note(const RpPassItem *item);
 static void truncate_note(const RpPassItem *item, Oid relid);
 
 RpConcurrentRows
 rp_concurrent_rows(const RpConcurrentQuery *query)
 {
-	const Entry *entry = entry_find(query);
+	const Entry *entry = entry_find(query, false);
 	RpConcurrentRows rows = {.unclear = list_member_oid(recent->unclear, query->relid)};
 
 	for (uint32 i = 0; entry != NULL && i < entry->n; i++)
@@ -129,7 +173,7 @@ rp_concurrent_rows(const RpConcurrentQuery *query)
 			continue;
 		rows.inserted |= change->bag.added > 0;
 		if (change->bag.removed > 0)
-			rows.deleted = (RpSlotVersion) {change->bag.origin, change->bag.seq, change->stamp};
+			rows.deleted = version_of(change);
 	}
 	return rows;
 }
@@ -137,29 +181,122 @@ rp_concurrent_rows(const RpConcurrentQuery *query)
 uint32
 rp_concurrent_survivors(const RpConcurrentQuery *query)
 {
-	Entry *entry = entry_find(query);
-	P2pBagChange *changes;
-	uint32 *scratch;
-	uint32 n = 0;
+	Entry *entry = entry_find(query, false);
+	Bag bag;
 
+	Assert(rp_apply_may(query->txn)->has_worker_state);
 	if (entry == NULL)
 		return 0;
 	/* a transaction that deletes many equal rows repeats the same query for each */
 	if (entry->generation == recent->generation)
 		return entry->survivors;
-	changes = palloc_extended(sizeof(P2pBagChange) * entry->n, MCXT_ALLOC_HUGE);
-	for (uint32 i = 0; i < entry->n; i++)
-	{
-		if (change_counts(&entry->changes[i]))
-			changes[n++] = entry->changes[i].bag;
-	}
-	qsort(changes, n, sizeof(P2pBagChange), change_compare);
-	scratch = palloc_extended(sizeof(uint32) * p2p_bag_scratch(changes, n), MCXT_ALLOC_HUGE);
-	entry->survivors = p2p_bag_survivors(changes, n, scratch);
+	bag = bag_make(entry);
+	entry->survivors = p2p_bag_survivors(bag.counts, bag.n, bag.scratch);
 	entry->generation = recent->generation;
-	pfree(scratch);
-	pfree(changes);
+	bag_free(&bag);
 	return entry->survivors;
+}
+
+static RpSlotVersion
+version_of(const Change *change)
+{
+	return (RpSlotVersion) {(uint16) change->bag.origin, change->bag.seq, change->stamp};
+}
+
+/* Return the latest rival among the changes of an entry, or NULL. */
+static Change *
+rival_find(const Entry *entry, Oid relid)
+{
+	Bag bag = bag_make(entry);
+	bool *is_rival = palloc_extended(bag.n, MCXT_ALLOC_HUGE);
+	RpSlotVersion latest = {0};
+	Change *rival = NULL;
+	uint32 voidable = 0;
+
+	p2p_bag_rivals(bag.counts, bag.n, bag.scratch, is_rival);
+	for (uint32 i = 0; i < bag.n; i++)
+	{
+		RpSlotVersion version = version_of(bag.changes[i]);
+
+		voidable += bag.changes[i]->is_voidable;
+		if (!is_rival[i] || rp_slot_version_compare(&version, &latest) < 0)
+			continue;
+		latest = version;
+		rival = bag.changes[i];
+	}
+	/* a node that has met only the others has not noted which of them were void */
+	if (voidable > 0 && voidable < bag.n)
+		rp_unverified_add(relid);
+	pfree(is_rival);
+	bag_free(&bag);
+	return voidable > 0 ? rival : NULL;
+}
+
+static void
+step_void(const RpConcurrentQuery *query, const Change *change, uint32 step)
+{
+	Assert(rp_apply_may(query->txn)->has_worker_state);
+	recent->voided_by = GetTopTransactionId();
+	recent->generation++;
+	rp_void_step_add(recent->node, query->relid,
+					 (RpVoidStep) {change->bag.seq, change->bag.origin, step});
+}
+
+RpVoidChange *
+rp_concurrent_void_delete(const RpConcurrentQuery *query)
+{
+	const Entry *entry = entry_find(query, true);
+	Change *rival = entry != NULL ? rival_find(entry, query->relid) : NULL;
+	const Delete *lost = rival != NULL ? rival->last_delete : NULL;
+	Size deps_size = sizeof(uint64) * recent->nmembers;
+	RpVoidChange *change;
+
+	if (lost == NULL)
+		return NULL;
+	step_void(query, rival, rp_step_removing(lost->number));
+	rival->last_delete = lost->earlier;
+	rival->void_deletes++;
+	change = palloc(sizeof(RpVoidChange) + deps_size);
+	*change = (RpVoidChange) {version_of(rival), lost->number, lost->has_new_row, lost->new_row,
+							  memcpy(change + 1, rival->bag.deps, deps_size)};
+	return change;
+}
+
+void
+rp_concurrent_void_insert(const RpConcurrentQuery *query)
+{
+	const RpVoidChange *update = query->as_of;
+	const Entry *entry = entry_find(query, true);
+
+	for (uint32 i = 0; entry != NULL && i < entry->n; i++)
+	{
+		Change *change = &entry->changes[i];
+
+		if (change->bag.origin != update->version.slot || change->bag.seq != update->version.seq)
+			continue;
+		step_void(query, change, rp_step_storing(update->number));
+		change->void_inserts++;
+	}
+}
+
+List *
+rp_concurrent_deleted_values(const RpConcurrentQuery *query)
+{
+	const Entry *entry = NULL;
+	List *values = NIL;
+
+	(void) entry_find(query, false);
+	while ((entry = rp_spill_table_next(&recent->entries, entry)) != NULL)
+	{
+		bool is_deleted = false;
+
+		for (uint32 i = 0; entry->key.relid == query->relid && i < entry->n; i++)
+			is_deleted |= entry->changes[i].bag.removed > 0 && change_counts(&entry->changes[i]);
+		if (is_deleted)
+			values = lappend(values,
+							 memcpy(palloc_object(RpKeyHash), &entry->key.hash, sizeof(RpKeyHash)));
+	}
+	return values;
 }
 
 /*
@@ -206,14 +343,19 @@ rp_concurrent_rows_drop_stable(const uint64 *stable_by_slot, int nslots)
 		recent_forget();
 }
 
-/* Read what a query needs into the index, and return the entry for the query's values, or NULL. */
+/*
+ * Read what a query needs into the index, and return the entry for the query's values, or NULL.
+ * with_own: the query also covers the transaction of query->as_of, or else query->txn.
+ */
 static Entry *
-entry_find(const RpConcurrentQuery *query)
+entry_find(const RpConcurrentQuery *query, bool with_own)
 {
 	EntryKey key = {query->relid, query->hash};
 	Bounds bounds = {0};
 
-	bounds_find(query, &bounds);
+	if (recent != NULL)
+		recent_check();
+	bounds_find(query, with_own, &bounds);
 	if (!recent_covers(query, &bounds))
 		recent_begin(query, &bounds);
 	for (int slot = 0; slot < recent->nmembers; slot++)
@@ -237,13 +379,14 @@ entry_find(const RpConcurrentQuery *query)
 static bool
 change_counts(const Change *change)
 {
+	RpSlotVersion written = version_of(change);
 	uint32 slot = change->bag.origin;
 	P2pVersion version;
 
 	if (change->bag.seq <= recent->bounds.after_seq[slot] ||
 		change->bag.seq > recent->bounds.last_seq[slot])
 		return false;
-	version = rp_version_of(recent->node, &(RpSlotVersion) {slot, change->bag.seq, change->stamp});
+	version = rp_version_of(recent->node, &written);
 	/* an equal version is that of a write after the TRUNCATE, in the same transaction */
 	return p2p_version_compare(&version, &recent->truncated) >= 0;
 }
@@ -251,12 +394,40 @@ change_counts(const Change *change)
 static int
 change_compare(const void *a, const void *b)
 {
-	const P2pBagChange *x = a;
-	const P2pBagChange *y = b;
+	const P2pBagChange *x = &(*(const Change *const *) a)->bag;
+	const P2pBagChange *y = &(*(const Change *const *) b)->bag;
 
 	if (x->origin != y->origin)
 		return x->origin < y->origin ? -1 : 1;
 	return x->seq < y->seq ? -1 : x->seq > y->seq;
+}
+
+static Bag
+bag_make(const Entry *entry)
+{
+	Bag bag = {.changes = palloc_extended(sizeof(Change *) * entry->n, MCXT_ALLOC_HUGE),
+			   .counts = palloc_extended(sizeof(P2pBagChange) * entry->n, MCXT_ALLOC_HUGE)};
+
+	for (uint32 i = 0; i < entry->n; i++)
+	{
+		if (change_counts(&entry->changes[i]))
+			bag.changes[bag.n++] = &entry->changes[i];
+	}
+	qsort(bag.changes, bag.n, sizeof(Change *), change_compare);
+	for (uint32 i = 0; i < bag.n; i++)
+		bag.counts[i] = p2p_bag_without(bag.changes[i]->bag, bag.changes[i]->void_inserts,
+										bag.changes[i]->void_deletes);
+	bag.scratch =
+		palloc_extended(sizeof(uint32) * p2p_bag_scratch(bag.counts, bag.n), MCXT_ALLOC_HUGE);
+	return bag;
+}
+
+static void
+bag_free(const Bag *bag)
+{
+	pfree(bag->changes);
+	pfree(bag->counts);
+	pfree(bag->scratch);
 }
 
 /* Return the last seq of another origin that txn's commit group has written before it, or 0. */
@@ -273,26 +444,39 @@ grouped_last_seq(const RpApplyTransaction *txn, int slot)
 	return 0;
 }
 
-/* Find the transactions that are applied here, and that query->txn has not seen. */
-static void
-bounds_find(const RpConcurrentQuery *query, Bounds *bounds)
+/* Return the last seq of a member that is applied here, as far as a query is concerned. */
+static uint64
+last_seq_find(const RpConcurrentQuery *query, bool with_own, int slot)
 {
 	const RpApplyTransaction *txn = query->txn;
 
+	if (slot == RP_SELF)
+		return query->own_seq;
+	if (slot == txn->slot_version.slot && (with_own || query->as_of != NULL))
+		return txn->slot_version.seq;
+	/* only this process writes the applied_seq of another member */
+	return Max(txn->node->progress->origins[slot].applied_seq, grouped_last_seq(txn, slot));
+}
+
+/* Find the transactions that are applied here, and that the query's transaction has not seen. */
+static void
+bounds_find(const RpConcurrentQuery *query, bool with_own, Bounds *bounds)
+{
+	const RpApplyTransaction *txn = query->txn;
+	const RpSlotVersion *own = query->as_of != NULL ? &query->as_of->version : &txn->slot_version;
+
 	for (int slot = 0; slot < txn->node->nmembers; slot++)
 	{
-		const RpMember *member = &txn->node->members[slot];
-		const RpOriginProgress *progress = &txn->node->progress->origins[slot];
+		uint64 seen;
 
-		/* only this process writes the applied_seq of another member */
-		bounds->last_seq[slot] = slot == RP_SELF
-									 ? query->own_seq
-									 : Max(progress->applied_seq, grouped_last_seq(txn, slot));
-		/* txn has seen all earlier transactions of its own origin, so that range is empty */
-		bounds->after_seq[slot] =
-			slot == txn->slot_version.slot
-				? bounds->last_seq[slot]
-				: Min(p2p_vector_get(txn->deps, &member->origin), bounds->last_seq[slot]);
+		if (slot == own->slot)
+			seen = own->seq - with_own;
+		else if (query->as_of != NULL)
+			seen = query->as_of->deps[slot];
+		else
+			seen = p2p_vector_get(txn->deps, &txn->node->members[slot].origin);
+		bounds->last_seq[slot] = last_seq_find(query, with_own, slot);
+		bounds->after_seq[slot] = Min(seen, bounds->last_seq[slot]);
 	}
 }
 
@@ -312,9 +496,18 @@ recent_covers(const RpConcurrentQuery *query, const Bounds *bounds)
 	return true;
 }
 
+/* Callback of rp_void_steps_visit(). */
+static void
+void_load(RpVoidStep step)
+{
+	if (rp_spill_table_find(&recent->voids, &step) == NULL)
+		(void) rp_spill_table_add(&recent->voids, &step);
+}
+
 /*
  * Begin an empty index. It also covers the tables of the previous index, so that queries on two
- * tables do not discard each other's index.
+ * tables do not discard each other's index. For the same reason, a query for a void change keeps
+ * the previous ranges.
  */
 static void
 recent_begin(const RpConcurrentQuery *query, const Bounds *bounds)
@@ -330,12 +523,25 @@ recent_begin(const RpConcurrentQuery *query, const Bounds *bounds)
 	made->nmembers = made->node->nmembers;
 	made->generation = 1;
 	made->tables = list_append_unique_oid(recent ? list_copy(recent->tables) : NIL, query->relid);
+	made->definitions = definitions_hash(made->tables);
 	made->entries = (RpSpillTable) {rp_spill_make(), sizeof(EntryKey), sizeof(Entry)};
+	made->voids = (RpSpillTable) {made->entries.spill, sizeof(RpVoidStep), sizeof(RpVoidStep)};
 	for (int slot = 0; slot < made->nmembers; slot++)
-		made->ranges[slot].after_seq = made->ranges[slot].last_seq = bounds->after_seq[slot];
+	{
+		uint64 after_seq = bounds->after_seq[slot];
+
+		if (query->as_of != NULL && recent != NULL && slot < recent->nmembers)
+			after_seq = Min(after_seq, recent->ranges[slot].after_seq);
+		made->ranges[slot].after_seq = made->ranges[slot].last_seq = after_seq;
+	}
+	/* the marks can be those of this transaction */
+	made->voided_by = recent != NULL ? recent->voided_by : InvalidTransactionId;
 	MemoryContextSwitchTo(old);
 	recent_forget();
 	recent = made;
+	recent->stale = true; /* after an ERROR */
+	rp_void_steps_visit(recent->node, void_load);
+	recent->stale = false;
 }
 
 static void
@@ -353,7 +559,50 @@ static void
 table_changed(Oid relid)
 {
 	if (recent != NULL && (!OidIsValid(relid) || list_member_oid(recent->tables, relid)))
-		recent->stale = true;
+		recent->may_be_stale = true;
+}
+
+/* Return a hash of all in these tables on which the hashes of their rows depend. */
+static uint64
+definitions_hash(const List *tables)
+{
+	const ListCell *cell;
+	uint64 hash = 0;
+
+	foreach(cell, tables)
+	{
+		Relation rel = RelationIdGetRelation(lfirst_oid(cell));
+
+		if (rel == NULL)
+			continue;
+		hash = hash_combine64(hash, rel->rd_rel->relfilenode);
+		hash = hash_combine64(hash, rp_relation_key_index(rel));
+		for (int a = 0; a < RelationGetDescr(rel)->natts; a++)
+		{
+			const FormData_pg_attribute *att = TupleDescAttr(RelationGetDescr(rel), a);
+
+			hash = hash_bytes_extended((const unsigned char *) &att->attname, NAMEDATALEN,
+									   hash_combine64(hash, att->atttypid));
+		}
+		RelationClose(rel);
+	}
+	return hash;
+}
+
+/* Set recent->stale if a table has changed, or if a transaction with new marks has aborted. */
+static void
+recent_check(void)
+{
+	if (recent->may_be_stale)
+	{
+		recent->may_be_stale = false;
+		recent->stale |= definitions_hash(recent->tables) != recent->definitions;
+	}
+	if (TransactionIdIsValid(recent->voided_by) && recent->voided_by != GetTopTransactionIdIfAny())
+	{
+		recent->stale |= !TransactionIdDidCommit(recent->voided_by);
+		recent->voided_by = InvalidTransactionId;
+	}
 }
 
 /* Read a member's log up to last_seq. */
@@ -409,10 +658,7 @@ item_visit(const RpPassItem *item, void *arg)
 	if (item->tag != P2P_TAG_INSERT && rp_pass_map(item->table)->key_was_sent)
 		recent->unclear = list_append_unique_oid(recent->unclear, relid);
 	MemoryContextSwitchTo(old);
-	if (item->old_values != NULL)
-		row_note(item, item->old_values, false);
-	if (item->new_values != NULL)
-		row_note(item, item->new_values, true);
+	rows_note(item);
 	return true;
 }
 
@@ -435,24 +681,23 @@ transaction_begin(const RpPassItem *item)
 }
 
 /* Return the change of an entry that belongs to the transaction of an item, or NULL. */
-static P2pBagChange *
+static Change *
 change_of(Entry *entry, const RpPassItem *item)
 {
-	P2pBagChange *last = entry->n > 0 ? &entry->changes[entry->n - 1].bag : NULL;
+	Change *last = entry->n > 0 ? &entry->changes[entry->n - 1] : NULL;
 
-	return last && last->origin == item->version.slot && last->seq == item->version.seq ? last
-																						: NULL;
+	return last && last->bag.origin == item->version.slot && last->bag.seq == item->version.seq
+			   ? last
+			   : NULL;
 }
 
-/* Add an operation to the index. Values that do not fit the table were never applied. */
-static void
-row_note(const RpPassItem *item, const P2pValue *values, bool is_insert)
+/* Add an operation on the rows of certain values to the index, and return its change. */
+static Change *
+row_note(const RpPassItem *item, RpKeyHash hash, bool is_insert)
 {
-	EntryKey key = {.relid = rp_pass_relid(item->table)};
+	EntryKey key = {rp_pass_relid(item->table), hash};
 	Entry *entry;
 
-	if (!rp_pass_values_hash(item, values, &key.hash))
-		return;
 	entry = rp_spill_table_find(&recent->entries, &key);
 	if (entry == NULL)
 		entry = rp_spill_table_add(&recent->entries, &key);
@@ -466,9 +711,42 @@ row_note(const RpPassItem *item, const P2pValue *values, bool is_insert)
 		}
 		entry->changes[entry->n++] =
 			(Change) {{item->version.slot, item->version.seq, recent->deps, 0, 0},
-					  item->version.stamp};
+					  item->version.stamp,
+					  .is_voidable = rp_pass_map(item->table)->is_voidable};
 	}
-	p2p_bag_note(change_of(entry, item), is_insert);
+	p2p_bag_note(&change_of(entry, item)->bag, is_insert);
+	return change_of(entry, item);
+}
+
+static bool
+is_void(const RpPassItem *item, uint32 step)
+{
+	return rp_spill_table_find(&recent->voids,
+							   &(RpVoidStep) {item->version.seq, item->version.slot, step}) != NULL;
+}
+
+/* Add the delete and the insert of an item. Values that do not fit the table were never applied. */
+static void
+rows_note(const RpPassItem *item)
+{
+	RpKeyHash old_row;
+	RpKeyHash new_row = {0};
+	bool has_old = item->old_values && rp_pass_values_hash(item, item->old_values, &old_row);
+	bool has_new = item->new_values && rp_pass_values_hash(item, item->new_values, &new_row);
+	Change *change = has_old ? row_note(item, old_row, false) : NULL;
+
+	if (has_old && is_void(item, rp_step_removing(item->number)))
+		change->void_deletes++;
+	else if (has_old)
+	{
+		Delete *delete = rp_spill_alloc(recent->entries.spill, sizeof(Delete));
+
+		*delete =
+			(Delete) {change->last_delete, item->number, has_new && change->is_voidable, new_row};
+		change->last_delete = delete;
+	}
+	if (has_new)
+		row_note(item, new_row, true)->void_inserts += is_void(item, rp_step_storing(item->number));
 }
 
 /*

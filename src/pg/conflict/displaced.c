@@ -3,8 +3,13 @@
  *	  Store displaced rows in the tables replp2p.displaced_rows and replp2p.displacing_rows.
  *
  * A displaced row is live data: the winner of its primary key, kept out of its table because a
- * greater row (one with a greater version) has the same value in another unique index. When apply
- * changes its key, the displaced row counts as the existing row, with its exact version.
+ * greater row (one with a greater version) has the same value in another unique index, or because
+ * it is an orphan. When apply changes its key, the displaced row counts as the existing row, with
+ * its exact version.
+ *
+ * The column by_key has the key of that greater row. For an orphan it has an array: the name of the
+ * foreign key, the missing value, and whether the table has a stand-in. So the table has the same
+ * columns as in release 0.2.0, and a join can copy it between the two releases.
  *
  * Whether one row displaces another depends on their versions. The two may have to be compared
  * again years later, when the version index and the change logs have dropped both versions as
@@ -56,6 +61,7 @@
 #include "rows/row_image.h"
 #include "support/attempt.h"
 #include "support/hash_table.h"
+#include "support/pinned_settings.h"
 #include "support/scratch.h"
 #include "tables/dropped.h"
 #include "tables/replica_identity.h"
@@ -188,40 +194,56 @@ key_json(RpOpenRelation *open, TupleTableSlot *row)
 	return rp_image_json(columns, open->map->nkeys);
 }
 
+RpDisplacer
+rp_displacer_of(RpOpenRelation *open, TupleTableSlot *row, const RpSlotVersion *version)
+{
+	return (RpDisplacer) {key_json(open, row), rp_key_hash(open->map, row), *version};
+}
+
+/* SQL: the column by_key, from the numbers of the parameters of ARGS_DISPLACER. */
+#define BY_KEY(key, name, has_stand_in) \
+	"CASE WHEN $" #name " IS NULL THEN $" #key " ELSE jsonb_build_array($" #name ", $" #key \
+	", $" #has_stand_in ") END"
+#define ARGS_DISPLACER(by) \
+	arg_json((by)->key), rp_arg_text((by)->foreign_key), rp_arg_bool((by)->has_stand_in), \
+		ARG_HASH((by)->hash)
+
 void
 rp_displaced_put(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
-				 const RpSlotVersion *version, TupleTableSlot *by, const RpSlotVersion *by_version)
+				 const RpSlotVersion *version, const RpDisplacer *by)
 {
 	RpKeyHash hash = rp_key_hash(open->map, row);
-	RpKeyHash by_hash = rp_key_hash(open->map, by);
 	P2pVersion v = version_write(version);
-	P2pVersion b = version_write(by_version);
+	P2pVersion b = version_write(&by->version);
 	bytea *image = rp_rowbody_encode(open, row, false);
 	RpArg args[] = {
 		arg_table(open->map->relid),
 		ARG_HASH(hash),
+		arg_json(key_json(open, row)),
 		arg_json(row_json(open, row)),
 		{BYTEAOID, PointerGetDatum(image), false},
 		ARGS_VERSION(v),
-		arg_json(key_json(open, by)),
 		ARGS_VERSION(b),
-		arg_json(key_json(open, row)),
 		rp_arg_int8((int64) rp_own_log_seq()),
-		ARG_HASH(by_hash),
+		ARGS_DISPLACER(by),
 	};
 	static RpStatement insert = {
 		"INSERT INTO replp2p.displaced_rows AS d (relation, key_hash, key, row_data, image,"
-		" node_id, epoch, seq, stamp, by_key, by_node_id, by_epoch, by_seq, by_stamp, known_seq,"
-		" by_key_hash)"
-		" VALUES ($1, $2, $14, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $15, $16)"
-		" ON CONFLICT (relation, key_hash) DO UPDATE SET displaced_at = excluded.displaced_at,"
-		" key = excluded.key, row_data = excluded.row_data, image = excluded.image,"
-		" node_id = excluded.node_id, epoch = excluded.epoch,"
-		" seq = excluded.seq, stamp = excluded.stamp,"
-		" by_key = excluded.by_key, by_key_hash = excluded.by_key_hash,"
-		" by_node_id = excluded.by_node_id,"
-		" by_epoch = excluded.by_epoch, by_seq = excluded.by_seq,"
-		" by_stamp = excluded.by_stamp, known_seq = excluded.known_seq, known_slot = 0",
+		" node_id, epoch, seq, stamp, by_node_id, by_epoch, by_seq, by_stamp, known_seq,"
+		" by_key, by_key_hash)"
+		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14,"
+		" " BY_KEY(
+			15, 16,
+			17) ", $18)"
+				" ON CONFLICT (relation, key_hash) DO UPDATE SET displaced_at = "
+				"excluded.displaced_at,"
+				" key = excluded.key, row_data = excluded.row_data, image = excluded.image,"
+				" node_id = excluded.node_id, epoch = excluded.epoch,"
+				" seq = excluded.seq, stamp = excluded.stamp,"
+				" by_key = excluded.by_key, by_key_hash = excluded.by_key_hash,"
+				" by_node_id = excluded.by_node_id,"
+				" by_epoch = excluded.by_epoch, by_seq = excluded.by_seq,"
+				" by_stamp = excluded.by_stamp, known_seq = excluded.known_seq, known_slot = 0",
 		SPI_OK_INSERT};
 
 	rp_statement_execute(&insert, args, lengthof(args));
@@ -243,21 +265,22 @@ rp_displaced_hold(RpNode *node)
 }
 
 void
-rp_displaced_set_by(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *by,
-					const RpSlotVersion *by_version)
+rp_displaced_set_by(RpOpenRelation *open, const RpDisplacedRow *row, const RpDisplacer *by)
 {
-	RpKeyHash by_hash = rp_key_hash(open->map, by);
-	P2pVersion b = version_write(by_version);
-	RpArg args[] = {
-		arg_table(open->map->relid), ARG_HASH(row->hash), arg_json(key_json(open, by)),
-		ARG_HASH(by_hash),           ARGS_VERSION(b),
-	};
-	static RpStatement update = {"UPDATE replp2p.displaced_rows SET by_key = $3, by_key_hash = $4,"
-								 " by_node_id = $5, by_epoch = $6, by_seq = $7, by_stamp = $8"
-								 " WHERE relation = $1 AND key_hash = $2",
-								 SPI_OK_UPDATE};
+	P2pVersion b = version_write(&by->version);
+	RpArg args[] = {arg_table(open->map->relid), ARG_HASH(row->hash), ARGS_DISPLACER(by),
+					ARGS_VERSION(b)};
+	static RpStatement update = {
+		"UPDATE replp2p.displaced_rows SET by_key = " BY_KEY(
+			3, 4, 5) ","
+					 " by_key_hash = $6, by_node_id = $7, by_epoch = $8, by_seq = $9,"
+					 " by_stamp = $10 WHERE relation = $1 AND key_hash = $2",
+		SPI_OK_UPDATE};
 
-	rp_statement_execute(&update, args, lengthof(args));
+	/* the rows of one transaction share a version */
+	if (memcmp(&by->hash, &row->by_hash, sizeof(RpKeyHash)) != 0 ||
+		rp_slot_version_compare(&by->version, &row->by_version) != 0)
+		rp_statement_execute(&update, args, lengthof(args));
 }
 
 void
@@ -279,6 +302,7 @@ rp_displaced_pin(RpOpenRelation *open, TupleTableSlot *row, const RpSlotVersion 
 
 	if (version->seq == 0)
 		return; /* older than everything: never greater than a displaced row */
+	rp_displaced_note_pin(open->map->relid, hash);
 	image = rp_rowbody_encode(open, row, true);
 	{
 		RpArg args[] = {
@@ -304,7 +328,8 @@ rp_displaced_pin_renew(RpOpenRelation *open, TupleTableSlot *row, const RpSlotVe
 	P2pVersion v = version_write(version);
 	RpArg args[] = {arg_table(open->map->relid), ARG_HASH(hash), ARGS_VERSION(v)};
 
-	rp_statement_execute(&update, args, lengthof(args));
+	if (rp_displaced_may_be_pinned(open->map->relid, hash))
+		rp_statement_execute(&update, args, lengthof(args));
 }
 
 bool
@@ -384,6 +409,11 @@ rp_displaced_read(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlo
 				errmsg("a displaced row of table \"%s\" was changed concurrently",
 					   RelationGetRelationName(open->rel)),
 				errhint("This is retried automatically."));
+	/* a join copies the image, so that can be damaged */
+	if (open->map->has_key && !rp_key_is_complete(open->map, out))
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
+				errmsg("malformed image of a displaced row"), errdetail("Its key is incomplete."),
+				errhint("Check whether a table in schema replp2p was modified manually."));
 }
 
 void
@@ -393,7 +423,6 @@ rp_displaced_drop(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot 
 
 	if (rp_displaced_may_have_key(hash))
 		rp_displaced_forget(open->map->relid, hash);
-	rp_displaced_touch(open->map->relid);
 }
 
 void
@@ -403,6 +432,7 @@ rp_displaced_forget(Oid relid, RpKeyHash hash)
 		"DELETE FROM replp2p.displaced_rows WHERE relation = $1 AND key_hash = $2", SPI_OK_DELETE};
 	RpArg args[] = {arg_table(relid), ARG_HASH(hash)};
 
+	rp_displaced_touch_hash(relid, hash); /* its pins may not be needed any more */
 	rp_statement_execute(&delete, args, lengthof(args));
 }
 
@@ -458,38 +488,28 @@ rp_displaced_truncate(RpApplyTransaction *txn, Oid relid)
 					   SPI_OK_DELETE, args, lengthof(args));
 }
 
-List *
-rp_displaced_list(Oid relid, const RpDisplacedRow *after, int limit)
+#define SELECT_ROWS \
+	"SELECT key_hash, by_key_hash, node_id, epoch, seq, stamp, by_node_id, by_epoch, by_seq," \
+	" by_stamp, known_seq, known_slot, by_key -> 2 = 'true' IS TRUE FROM replp2p.displaced_rows" \
+	" WHERE relation = $1"
+
+/* Run a statement that begins with SELECT_ROWS, and return its RpDisplacedRow. */
+static List *
+rows_select(RpStatement *select, const RpArg *args, int nargs, bool is_ordered)
 {
-	static RpStatement select = {
-		"SELECT key_hash, by_key_hash, node_id, epoch, seq, stamp, by_node_id, by_epoch, by_seq,"
-		" by_stamp, known_seq, known_slot"
-		" FROM replp2p.displaced_rows WHERE relation = $1"
-		" AND (stamp, node_id, epoch, seq, key_hash) < ($5, $2, $3, $4, $6)"
-		" ORDER BY stamp DESC, node_id DESC, epoch DESC, seq DESC, key_hash DESC LIMIT $7",
-		SPI_OK_SELECT};
 	MemoryContext caller = CurrentMemoryContext;
-	/* no version has the greatest stamp, so all rows sort after this one */
-	P2pVersion v = after ? version_write(&after->version) : (P2pVersion) {.stamp = PG_INT64_MAX};
-	RpKeyHash hash = after ? after->hash : (RpKeyHash) {0};
-	RpArg args[] = {
-		arg_table(relid),
-		ARGS_VERSION(v),
-		ARG_HASH(hash),
-		rp_arg_int4(limit),
-	};
 	RpCatalog catalog;
 	List *rows = NIL;
 	uint64 n;
 
 	rp_catalog_open(&catalog);
 	/*
-	 * The index displaced_rows_version has this order, but without statistics the planner would
-	 * sort all rows to return these few.
+	 * The index displaced_rows_version has the order of a list, but without statistics the planner
+	 * would sort all rows to return these few.
 	 */
-	(void) set_config_option("enable_sort", "off", PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE,
-							 true, 0, false);
-	n = rp_statement_run(&select, args, lengthof(args));
+	if (is_ordered)
+		rp_setting_override("enable_sort", "off");
+	n = rp_statement_run(select, args, nargs);
 	for (uint64 i = 0; i < n; i++)
 	{
 		MemoryContext old = MemoryContextSwitchTo(caller);
@@ -501,11 +521,42 @@ rp_displaced_list(Oid relid, const RpDisplacedRow *after, int limit)
 		row->by_version = version_read(i, 7);
 		row->known_seq = (uint64) DatumGetInt64(rp_column(i, 11));
 		row->known_slot = DatumGetInt16(rp_column(i, 12));
+		row->has_stand_in = DatumGetBool(rp_column(i, 13));
 		rows = lappend(rows, row);
 		MemoryContextSwitchTo(old);
 	}
 	rp_catalog_close(&catalog);
 	return rows;
+}
+
+List *
+rp_displaced_get(Oid relid, RpKeyHash hash)
+{
+	static RpStatement select = {SELECT_ROWS " AND key_hash = $2", SPI_OK_SELECT};
+	RpArg args[] = {arg_table(relid), ARG_HASH(hash)};
+
+	return rows_select(&select, args, lengthof(args), false);
+}
+
+List *
+rp_displaced_list(Oid relid, const RpDisplacedRow *after, int limit)
+{
+	static RpStatement select = {
+		SELECT_ROWS
+		" AND (stamp, node_id, epoch, seq, key_hash) < ($5, $2, $3, $4, $6)"
+		" ORDER BY stamp DESC, node_id DESC, epoch DESC, seq DESC, key_hash DESC LIMIT $7",
+		SPI_OK_SELECT};
+	/* no version has the greatest stamp, so all rows sort after this one */
+	P2pVersion v = after ? version_write(&after->version) : (P2pVersion) {.stamp = PG_INT64_MAX};
+	RpKeyHash hash = after ? after->hash : (RpKeyHash) {0};
+	RpArg args[] = {
+		arg_table(relid),
+		ARGS_VERSION(v),
+		ARG_HASH(hash),
+		rp_arg_int4(limit),
+	};
+
+	return rows_select(&select, args, lengthof(args), true);
 }
 
 /* Return the map for reading of a table that is described by its own key. */
@@ -560,6 +611,7 @@ rp_displaced_open(Oid relid)
 void
 rp_displaced_rekey(Oid relid)
 {
+	rp_displaced_touch(relid);
 	if (rp_displaced_may_be_in_table(relid))
 		rp_displaced_try(relid, table_rehash, "the displaced rows");
 }

@@ -1,9 +1,10 @@
 /*
  * displaced.h
  *	  Displaced rows: live rows that are kept out of their table because a greater row has the same
- *	  value in a second unique index. Shared by unique.c (storing a row), displaced.c (the tables),
- *	  displaced_filters.c (what is in memory), displaced_notes.c (local writes) and
- *	  displaced_follow.c (bringing rows back).
+ *	  value in a second unique index (unique.c), or because their parent is missing (orphans.c).
+ *	  Shared by displaced.c (the tables), displaced_filters.c (what is in memory), displaced_notes.c
+ *	  (local writes), displaced_due.c (which rows a write concerns) and displaced_follow.c (bringing
+ *	  rows back).
  *
  * Only apply calls these functions, in a transaction unless the comment says otherwise.
  *
@@ -35,14 +36,26 @@ bool rp_displaced_follows(int slot);
  * displaced rows can return to their tables.
  */
 void rp_displaced_hold(RpNode *node);
+
+/* Why a row is displaced, as the view replp2p.displaced shows it. */
+typedef struct RpDisplacer
+{
+	Datum key;               /* jsonb: of the greater row, or the value of the missing parent */
+	RpKeyHash hash;          /* changes if the rest does */
+	RpSlotVersion version;   /* of the greater row */
+	const char *foreign_key; /* the name of the constraint whose parent is missing, or NULL */
+	bool has_stand_in;
+} RpDisplacer;
+
+/* Describe the greater row that has a unique value. Call as the table's owner. */
+RpDisplacer rp_displacer_of(RpOpenRelation *open, TupleTableSlot *row,
+							const RpSlotVersion *version);
 /*
  * Store row and its version in replp2p.displaced_rows, replacing any displaced row with the same
- * key. by is the row that displaces it, and by_version is the version of by. If row is in its
- * table, the caller must delete it there. Call as the table's owner.
+ * key. If row is in its table, the caller must delete it there. Call as the table's owner.
  */
 void rp_displaced_put(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
-					  const RpSlotVersion *version, TupleTableSlot *by,
-					  const RpSlotVersion *by_version);
+					  const RpSlotVersion *version, const RpDisplacer *by);
 /*
  * Store the version of row, which is in its table and displaces other rows, in
  * replp2p.displacing_rows. With this "pin", the row stays comparable after its version has been
@@ -79,6 +92,7 @@ typedef struct RpDisplacedRow
 	/* key and version of the displacing row that the view replp2p.displaced shows */
 	RpKeyHash by_hash;
 	RpSlotVersion by_version;
+	bool has_stand_in;
 	int known_slot; /* the node that displaced the row: this node, or the sponsor of its join */
 	/* the node in known_slot knew its own writes up to this seq when it displaced the row */
 	uint64 known_seq;
@@ -90,6 +104,8 @@ typedef struct RpDisplacedRow
  * with the greatest version. The result is allocated in CurrentMemoryContext.
  */
 List *rp_displaced_list(Oid relid, const RpDisplacedRow *after, int limit);
+/* The same for the row whose key has this hash. NIL: there is none. */
+List *rp_displaced_get(Oid relid, RpKeyHash hash);
 /* Decode the values of a listed row into `out`, in CurrentMemoryContext. ERROR if it is gone. */
 void rp_displaced_read(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *out);
 /* Delete the displaced row whose key has this hash from replp2p.displaced_rows. */
@@ -106,12 +122,8 @@ void rp_displaced_forget_older(Oid relid, const RpKeyHash *hash, const RpSlotVer
  * displaced.
  */
 bool rp_displaced_is_news(const RpDisplacedRow *row, const RpSlotVersion *version);
-/*
- * Record that the row `by`, with by_version, is now the one that displaces row. The view
- * replp2p.displaced shows this.
- */
-void rp_displaced_set_by(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *by,
-						 const RpSlotVersion *by_version);
+/* Record why a row is displaced now, if the view replp2p.displaced shows another reason. */
+void rp_displaced_set_by(RpOpenRelation *open, const RpDisplacedRow *row, const RpDisplacer *by);
 /*
  * Call load(relid) in a subtransaction, and turn an error into a warning. `what` names the loaded
  * data in the warning. Apply uses this when it starts, so that no table and no code of its owner
@@ -141,8 +153,8 @@ void rp_displaced_unpin(Oid relid, HTAB *used);
 bool rp_displaced_find(RpOpenRelation *open, TupleTableSlot *key, RpSlotVersion *version,
 					   TupleTableSlot *out);
 /*
- * Delete the displaced row with the given key, if there is one, and call rp_displaced_touch() for
- * the table. Call when a greater version of the key was applied.
+ * Delete the displaced row with the given key, if there is one. Call when a greater version of the
+ * key was applied.
  */
 void rp_displaced_drop(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key);
 

@@ -1,31 +1,25 @@
 /*
  * displaced_follow.c
- *	  Bring displaced rows back. After apply or a local client has changed a table, its displaced
- *	  rows are judged again, between apply's transactions.
+ *	  Bring displaced rows back. After apply or a local client has changed a table, the displaced
+ *	  rows that this can concern (displaced_due.c) are judged again, between apply's transactions.
  *
  *	follow the own log, and delete the displaced rows that local writes supersede
- *	for each changed table with displaced rows, walk them, the greatest first:
+ *	for each changed table with displaced rows, walk those that are due, the greatest first:
  *		a conflicting row in the table is greater	pin it (displaced.c); the row stays displaced
- *		none is greater								the row comes back, in a transaction of its own
+ *		a parent is missing, or a claim is greater	the row stays displaced (claims.c)
+ *		otherwise									it comes back (displaced_return.c)
+ *	bring back the claims that lack only each other
  *
  * This is the rule of p2p_unique.h. When the walk reaches a row, the verdicts on all greater rows
- * are final, so one walk is enough for a table. A row that comes back displaces only lesser rows,
- * and the walk meets these later.
+ * are final. A row that comes back makes others due: the lesser rows that it displaces, and its
+ * orphans. Those of its own table join the walk (displaced_queue.c). Other tables are walked again,
+ * so their order does not matter.
  *
- * A row comes back with exactly the version that it had. Its transaction commits under the
- * replication origin of the node that wrote this version, with the version's seq as origin_lsn and
- * its stamp as origin_timestamp. Capture copies them from the commit record into the version index.
- * The seq was applied long ago, so no vector changes. There is such an origin for this node's own
- * rows, too (members[RP_SELF].roident). A row that is older than everything comes back under
- * RP_COPY_ORIGIN, and gets no version.
+ * The greater rivals of an orphan are pinned like any others. Otherwise it could displace one of
+ * them when it returns, but only on the nodes that have dropped that version.
  *
- * For other transactions, apply puts the entry into the version index itself. It must not do so for
- * a returning row. After a crash, capture removes the entries that the captured vector does not
- * cover, because their commits may be lost and their xids used again. An entry with an old seq is
- * always covered. It would stay, and give its version to the next transaction with this xid.
- *
- * If a local transaction is changing a conflicting row, the walk leaves the displaced row as it is,
- * and judges it again a little later.
+ * If a local transaction is changing a conflicting row or a parent, the walk leaves the displaced
+ * row as it is, and judges it again a little later.
  *
  * A walk needs the versions of the rows that it pins. So while there are displaced rows, a version
  * is dropped as stable (rp_droppable_seq) only after a complete walk that began later than the
@@ -46,10 +40,13 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "conflict/displaced.h"
+#include "conflict/displaced_due.h"
 #include "conflict/displaced_follow.h"
 #include "conflict/displaced_notes.h"
+#include "conflict/displaced_queue.h"
+#include "conflict/displaced_return.h"
 #include "conflict/key_set.h"
+#include "conflict/stand_ins.h"
 #include "conflict/unique.h"
 #include "conflict/unverified.h"
 #include "conflict/writing.h"
@@ -73,8 +70,6 @@
 #include "versions/row_version.h"
 #include "wal/barrier.h"
 
-/* Displaced rows that are read at a time. */
-#define WALK_ROWS 64
 /* Retry interval after an error, or if a local transaction was in the way. It doubles each time. */
 #define RETRY_MS 200
 #define RETRY_LAST_MS 30000
@@ -92,16 +87,27 @@ typedef struct Pin
 	RpSlotVersion version;
 } Pin;
 
+/* What a walk does about the row that it has judged last. */
+typedef enum Action
+{
+	ACTION_NONE,
+	ACTION_RETURN,
+	ACTION_ENFORCE /* it is a claim, and lesser rows are in its way */
+} Action;
+
 /* A walk over one table's displaced rows. */
 typedef struct Walk
 {
 	Oid relid;
-	bool busy;         /* a local transaction was in the way */
-	bool changed;      /* a row came back */
+	RpDisplacedQueue *queue; /* NULL until it has begun */
+	bool is_whole;           /* it judges all rows */
+	int judged;              /* rows */
+	List *busy_rows;         /* RpKeyHash *: a local transaction was in their way */
+	bool has_failed;
+	bool changed;      /* a row came back, or was displaced */
 	bool keyless;      /* the table has no key now, and nothing was judged */
-	bool has_last;     /* a row was judged */
-	bool has_advanced; /* it was judged in the current step */
-	bool returns;      /* that row comes back next */
+	bool has_advanced; /* the last row was judged in the current step */
+	Action action;     /* for that row */
 	RpDisplacedRow last;
 	HTAB *pins;            /* Pin */
 	MemoryContext context; /* outlives the transactions */
@@ -110,7 +116,7 @@ typedef struct Walk
 static int64 due_us = 0; /* monotonic: no walk begins before this */
 static RpBackoff retry;
 static MemoryContext follow_context = NULL; /* reset after each call */
-static RpOwner before; /* of the current transaction; an abort restores it, too */
+static List *judged_claims; /* RpTableRow *, of the current call; in follow_context */
 static uint64 walked_seqs[RP_MAX_MEMBERS]; /* by seqs_read, when the last walk began */
 static bool walk_waits = false; /* walked_seqs is published after touched keys are followed */
 
@@ -121,16 +127,10 @@ static bool table_walk(Oid relid, bool *is_complete);
 static bool walk_continue(Walk *walk);
 static void row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open,
 					  RpDisplacedRow *row);
-static void row_return(Walk *walk);
-static bool row_is_superseded(RpApplyTransaction *txn, RpOpenRelation *open);
-static void row_confirm(RpApplyTransaction *txn, RpOpenRelation *open, const RpDisplacedRow *row);
 static void table_end(Walk *walk);
 static void seqs_read(uint64 *seqs);
 static void seqs_publish(RpDisplaced displaced, const uint64 *seqs);
 static void others_publish(void);
-static void transaction_begin(RpApplyTransaction *txn);
-static void owner_become(RpOpenRelation *open);
-static void transaction_end(RpApplyTransaction *txn);
 static void follow_failed(MemoryContext context);
 
 bool
@@ -155,6 +155,7 @@ rp_displaced_follow_up(RpNode *node)
 	if (!rp_displaced_any_dirty() && !own_log_is_new())
 	{
 		others_publish();
+		due_us = 0;
 		return false;
 	}
 	due_us = 0;
@@ -172,12 +173,14 @@ rp_displaced_follow_up(RpNode *node)
 		done = tables_walk(&all);
 		is_complete = all;
 		if (all)
+			rp_backoff_reset(&retry);
+		/* otherwise the rows that came back have made others due */
+		if (all && !(done && rp_displaced_any_dirty()))
 		{
 			if (rp_keysets_any_touched())
 				walk_waits = true;
 			else
 				seqs_publish(RP_DISPLACED_SOME, walked_seqs);
-			rp_backoff_reset(&retry);
 		}
 	}
 	PG_CATCH();
@@ -246,6 +249,29 @@ own_log_note(void)
 		rp_displaced_notes_done();
 }
 
+/* Bring back the claims of this call that lack only other claims. Return whether there are any. */
+static bool
+claims_return(void)
+{
+	bool has_returned = false;
+
+	for (int next = 0; next < list_length(judged_claims);)
+	{
+		RpScratch scratch = rp_scratch_begin();
+		RpApplyTransaction txn;
+		List *closed;
+
+		rp_returning_begin(&txn);
+		MemoryContextSwitchTo(scratch.memory);
+		closed = rp_claims_find_closed(judged_claims, &next);
+		rp_returning_commit(&txn);
+		MemoryContextSwitchTo(scratch.memory);
+		has_returned |= closed != NIL && rp_displaced_return(closed);
+		rp_scratch_end(scratch);
+	}
+	return has_returned;
+}
+
 /*
  * Walk all tables that have changed; true if a row came back. *is_complete becomes false if a walk
  * is not complete.
@@ -257,12 +283,13 @@ tables_walk(bool *is_complete)
 	ListCell *cell;
 	bool changed = false;
 
+	judged_claims = NIL;
 	foreach(cell, relids)
 	{
 		if (rp_displaced_is_dirty(lfirst_oid(cell)))
 			changed |= table_walk(lfirst_oid(cell), is_complete);
 	}
-	return changed;
+	return claims_return() || changed;
 }
 
 static bool
@@ -285,15 +312,23 @@ walk_step(Walk *walk)
 
 	PG_TRY();
 	{
+		RpTableRow last;
+
 		goes_on = walk_continue(walk);
+		last = (RpTableRow) {walk->relid, walk->last};
 		if (goes_on)
-			row_return(walk);
+			rp_displaced_queue_outdate(walk->queue);
+		if (walk->action == ACTION_RETURN)
+			walk->changed |= rp_displaced_return(list_make1(&last));
+		if (walk->action == ACTION_ENFORCE)
+			walk->changed |= rp_claim_enforce(&last);
 	}
 	PG_CATCH();
 	{
 		if (!walk->has_advanced || !is_about_values(geterrcode()))
 			PG_RE_THROW();
 		follow_failed(walk->context);
+		rp_displaced_queue_exclude(walk->queue, walk->last.hash);
 		StartTransactionCommand();
 		rp_unverified_add(walk->relid); /* other nodes may lack that index */
 		CommitTransactionCommand();
@@ -303,103 +338,86 @@ walk_step(Walk *walk)
 	return goes_on;
 }
 
-/* Walk the displaced rows of one table. If that fails, the other tables are still walked. */
+/* Run a walk. If that fails, the other tables are still walked. */
+static void
+walk_run(Walk *walk)
+{
+	walk->pins = rp_hash_make("replp2p pins", walk->context, 64, sizeof(RpKeyHash), sizeof(Pin));
+	PG_TRY();
+	{
+		while (walk_step(walk))
+			CHECK_FOR_INTERRUPTS();
+		if (walk->keyless || (walk->is_whole && walk->busy_rows == NIL))
+			table_end(walk);
+	}
+	PG_CATCH();
+	{
+		follow_failed(walk->context);
+		MemoryContextSwitchTo(walk->context);
+		walk->has_failed = true;
+	}
+	PG_END_TRY();
+}
+
+/* Walk the displaced rows of one table that are due, until no further ones have become due. */
 static bool
 table_walk(Oid relid, bool *is_complete)
 {
 	Walk walk = {.relid = relid, .context = CurrentMemoryContext};
+	const ListCell *cell;
 
-	walk.pins = rp_hash_make("replp2p pins", walk.context, 64, sizeof(RpKeyHash), sizeof(Pin));
-	rp_displaced_set_dirty(relid, false);
-	PG_TRY();
-	{
-		while (walk_step(&walk))
-			CHECK_FOR_INTERRUPTS();
-		if (!walk.busy)
-			table_end(&walk);
-	}
-	PG_CATCH();
-	{
-		follow_failed(walk.context);
-		MemoryContextSwitchTo(walk.context);
-		walk.busy = true;
-	}
-	PG_END_TRY();
-	if (walk.busy)
-	{
-		rp_displaced_set_dirty(relid, true);
-		*is_complete = false;
-	}
+	walk_run(&walk);
+	if (walk.has_failed)
+		rp_displaced_touch_table(relid);
+	foreach(cell, walk.busy_rows)
+		rp_displaced_touch_hash(relid, *(const RpKeyHash *) lfirst(cell));
+	*is_complete &= !walk.has_failed && walk.busy_rows == NIL;
 	return walk.changed;
 }
 
-/* Judge rows, in one transaction, until one is to come back (true) or none is left. */
+/* Judge rows, in one transaction, until one needs an action (true) or none is left. */
 static bool
 walk_continue(Walk *walk)
 {
-	RpApplyTransaction txn = {.node = rp_this_node(), .mode = RP_APPLY_RETURNING, .complete = true};
+	RpApplyTransaction txn;
 	RpOpenRelation *open;
-	bool has_more;
+	RpOwner before;
 
-	walk->returns = walk->has_advanced = false;
-	transaction_begin(&txn);
+	walk->action = ACTION_NONE;
+	walk->has_advanced = false;
+	rp_returning_begin(&txn);
 	open = rp_displaced_open(walk->relid);
 	if (open == NULL)
 	{
 		walk->keyless = true;
+		(void) rp_displaced_news_take(walk->relid);
+		rp_displaced_watches_reset(walk->relid, NIL);
 		rp_dropped_forget();
-		transaction_end(&txn);
+		rp_returning_commit(&txn);
 		return false;
 	}
 	rp_keyindex_rewrites_load();
-	owner_become(open);
-	do
-	{
-		RpScratch scratch = rp_scratch_begin();
-		List *rows = rp_displaced_list(walk->relid, walk->has_last ? &walk->last : NULL, WALK_ROWS);
-		ListCell *cell;
-
-		has_more = rows != NIL;
-		MemoryContextSwitchTo(txn.change_context);
-		foreach(cell, rows)
-		{
-			CHECK_FOR_INTERRUPTS();
-			rp_owner_next();
-			walk->has_last = walk->has_advanced = true;
-			walk->last = *(RpDisplacedRow *) lfirst(cell);
-			row_judge(walk, &txn, open, &walk->last);
-			ResetPerTupleExprContext(open->estate);
-			MemoryContextReset(txn.change_context);
-			if (walk->returns)
-				break;
-		}
-		rp_scratch_end(scratch);
-	} while (has_more && !walk->returns);
-	rp_relation_close(open);
-	transaction_end(&txn);
+	rp_owner_begin(open->map->role, &before);
 	MemoryContextSwitchTo(walk->context);
-	return walk->returns;
-}
-
-/* Decode a displaced row. A join copies its image, so that can be damaged. */
-static void
-image_decode(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *slot)
-{
-	rp_displaced_read(open, row, slot);
-	if (!rp_key_is_complete(open->map, slot))
-		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
-				errmsg("malformed image of a displaced row"), errdetail("Its key is incomplete."),
-				errhint("Check whether a table in schema replp2p was modified manually."));
-}
-
-/* Return whether the view names this neighbour. The rows of one transaction share a version. */
-static bool
-is_shown_as_displacing(RpOpenRelation *open, const RpDisplacedRow *row, const RpNeighbour *other)
-{
-	RpKeyHash hash = rp_key_hash(open->map, other->row);
-
-	return memcmp(&hash, &row->by_hash, sizeof(hash)) == 0 &&
-		   rp_slot_version_compare(&other->version, &row->by_version) == 0;
+	if (walk->queue == NULL)
+		walk->queue = rp_displaced_queue_make(open, &walk->is_whole);
+	MemoryContextSwitchTo(txn.change_context);
+	while (walk->action == ACTION_NONE && rp_displaced_queue_take(walk->queue, &walk->last))
+	{
+		CHECK_FOR_INTERRUPTS();
+		rp_owner_next();
+		walk->has_advanced = true;
+		walk->judged++;
+		row_judge(walk, &txn, open, &walk->last);
+		ResetPerTupleExprContext(open->estate);
+		MemoryContextReset(txn.change_context);
+	}
+	MemoryContextSwitchTo(TopTransactionContext);
+	rp_relation_close(open);
+	rp_owner_end(&before);
+	rp_returning_commit(&txn);
+	MemoryContextSwitchTo(walk->context);
+	return walk->action != ACTION_NONE;
 }
 
 /* Pin a row. It can displace many, so the walk remembers that. */
@@ -416,24 +434,84 @@ neighbour_pin(Walk *walk, RpOpenRelation *open, const RpNeighbour *other)
 	pin->version = other->version;
 }
 
-/*
- * Judge one displaced row, and pin the greater rows that conflict with it. If there are none, it is
- * to come back.
+/* Judge a row again a little later. */
+static void
+row_postpone(Walk *walk, const RpDisplacedRow *row)
+{
+	MemoryContext old = MemoryContextSwitchTo(walk->context);
+
+	walk->busy_rows =
+		lappend(walk->busy_rows, memcpy(palloc_object(RpKeyHash), &row->hash, sizeof(RpKeyHash)));
+	MemoryContextSwitchTo(old);
+}
+
+/* Show the first of some missing parents (RpMissingParent *) as the reason for a displaced row. */
+static void
+parent_show(RpOpenRelation *open, const RpDisplacedRow *row, const List *parents)
+{
+	const RpMissingParent *parent = linitial(parents);
+	RpDisplacer by = rp_missing_parent_describe(parent->key, &parent->value, row->has_stand_in);
+
+	rp_displaced_set_by(open, row, &by);
+}
+
+/* The original of a stand-in comes back if it lacks other parents now. It may get a new one then.
  */
 static void
-row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open, RpDisplacedRow *row)
+stand_in_judge(Walk *walk, RpOpenRelation *open, const RpDisplacedRow *row,
+			   const RpMissingParents *missing)
+{
+	RpLookup lookup = rp_row_find_optimistic(open, open->image, open->local);
+
+	if (lookup == RP_LOOKUP_BUSY)
+		row_postpone(walk, row);
+	else if (lookup == RP_LOOKUP_ROW &&
+			 rp_stand_in_is_current(open, open->local, open->image, missing))
+		parent_show(open, row, missing->replaceable);
+	else
+		walk->action = ACTION_RETURN;
+	ExecClearTuple(open->local);
+}
+
+/* Judge a row that has no greater rival in its table, and all parents outside a cycle. */
+static void
+winner_judge(Walk *walk, RpOpenRelation *open, const RpDisplacedRow *row,
+			 const RpMissingParents *missing, bool has_rivals)
+{
+	RpDisplacer by;
+	bool is_claimed = rp_claim_find_greater(open, row, &by);
+	MemoryContext old;
+
+	rp_claim_set(open, row, !is_claimed && missing->cyclic != NIL);
+	if (is_claimed)
+		rp_displaced_set_by(open, row, &by);
+	else if (missing->cyclic == NIL)
+		walk->action = ACTION_RETURN;
+	else
+	{
+		parent_show(open, row, missing->cyclic);
+		walk->action = has_rivals ? ACTION_ENFORCE : ACTION_NONE;
+		old = MemoryContextSwitchTo(follow_context);
+		judged_claims =
+			lappend(judged_claims, memcpy(palloc_object(RpTableRow),
+										  &(RpTableRow) {walk->relid, *row}, sizeof(RpTableRow)));
+		MemoryContextSwitchTo(old);
+	}
+}
+
+/* Judge the row in open->image by its rivals in the table, and pin the greater ones. */
+static void
+rivals_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open, const RpDisplacedRow *row,
+			 const RpMissingParents *missing)
 {
 	List *neighbours;
 	RpNeighbour *greatest;
-	RpVerdict verdict;
-	ListCell *cell;
+	RpVerdict verdict = rp_unique_judge_row(txn, open, open->image, &row->version, NULL, false,
+											&neighbours, &greatest);
+	const ListCell *cell;
+	RpDisplacer by;
 
-	image_decode(open, row, open->image);
-	verdict = rp_unique_judge_row(txn, open, open->image, &row->version, NULL, false, &neighbours,
-								  &greatest);
-	if (verdict == RP_BUSY)
-		walk->busy = true;
-	walk->returns = verdict == RP_STANDS;
+	rp_displaced_row_watch(open, row->hash, open->image, neighbours);
 	foreach(cell, neighbours)
 	{
 		RpNeighbour *other = lfirst(cell);
@@ -441,113 +519,44 @@ row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open, RpDisplaced
 		if (rp_slot_version_compare(&other->version, &row->version) >= 0)
 			neighbour_pin(walk, open, other);
 	}
-	if (verdict == RP_DISPLACED && !is_shown_as_displacing(open, row, greatest))
-		rp_displaced_set_by(open, row, greatest->row, &greatest->version);
+	if (verdict == RP_BUSY)
+		row_postpone(walk, row);
+	else if (verdict == RP_STANDS && missing->outer == NIL)
+		winner_judge(walk, open, row, missing, neighbours != NIL);
+	else
+		rp_claim_set(open, row, false);
+	if (missing->outer != NIL)
+		parent_show(open, row, missing->outer);
+	else if (verdict == RP_DISPLACED)
+	{
+		by = rp_displacer_of(open, greatest->row, &greatest->version);
+		rp_displaced_set_by(open, row, &by);
+	}
 	rp_neighbours_release(neighbours);
 }
 
-/* Put a row back into its table, with its own version. */
+/* Judge one displaced row, and set walk->action. */
 static void
-row_return(Walk *walk)
+row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open, RpDisplacedRow *row)
 {
-	RpNode *node = rp_this_node();
-	RpDisplacedRow *row = &walk->last;
-	RpApplyTransaction txn = {.node = node, .mode = RP_APPLY_RETURNING, .complete = true};
-	RepOriginId origin;
-	RpOpenRelation *open;
+	RpMissingParents missing;
 
-	/* the versions of a member with which this node is done may be forgotten at any time */
-	if (!node->members[row->version.slot].is_done)
-		rp_origin_require(node, row->version.slot);
-	origin = node->members[row->version.slot].roident;
-	transaction_begin(&txn);
-	txn.slot_version = row->version;
-	txn.version = rp_version_of(node, &row->version);
-	if (row->version.seq == 0 || origin == InvalidRepOriginId)
-	{
-		replorigin_session_origin = RP_COPY_ORIGIN;
-		replorigin_session_origin_lsn = InvalidXLogRecPtr;
-		replorigin_session_origin_timestamp = 0;
-	}
+	rp_displaced_watch(walk->relid, row->hash, row->hash); /* even if its values fit no index */
+	rp_displaced_read(open, row, open->image);
+	missing = rp_missing_parents(open, open->image);
+	rp_missing_parents_watch(walk->relid, row->hash, &missing);
+	/* the log may have that parent already, although its commit is not visible yet */
+	if (missing.is_coming)
+		row_postpone(walk, row);
+	if (row->has_stand_in)
+		stand_in_judge(walk, open, row, &missing);
 	else
-		rp_apply_origin_set(node, row->version.slot, row->version.seq, row->version.stamp);
-	open = rp_displaced_open(walk->relid);
-	if (open == NULL)
-		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
-				errmsg("table with displaced rows was dropped concurrently"));
-	rp_keyindex_rewrites_load();
-	owner_become(open);
-	image_decode(open, row, open->store);
-	if (row_is_superseded(&txn, open))
-	{
-		if (!rp_displaced_is_followed(walk->relid, row->hash))
-			rp_displaced_forget(walk->relid, row->hash);
-	}
-	else
-	{
-		RpStored stored;
-
-		rp_displaced_forget(walk->relid, row->hash);
-		stored = rp_unique_store(&txn, open, RP_HERE_NOTHING, &row->version);
-		if (stored == RP_STORE_AGAIN)
-			ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-					errmsg("could not lock row in table \"%s\"",
-						   RelationGetRelationName(open->rel)),
-					errdetail("A local transaction holds a conflicting lock."));
-		if (stored == RP_STORED) /* otherwise a greater row has taken its value meanwhile */
-		{
-			/*
-			 * Pin the row now. Its version may have been stable for long, and could be dropped
-			 * before the walk reaches the rows that this one displaces.
-			 */
-			rp_displaced_pin(open, open->store, &row->version);
-			row_confirm(&txn, open, row);
-		}
-		walk->changed |= stored == RP_STORED;
-	}
-	rp_relation_close(open);
-	RP_CRASH_POINT("displaced_before_return");
-	transaction_end(&txn);
-	RP_CRASH_POINT("displaced_after_return");
-	MemoryContextSwitchTo(walk->context);
+		rivals_judge(walk, txn, open, row, &missing);
 }
 
 /*
- * Return whether a local client has inserted the key again. If so, its version is greater, and is
- * known from now on.
- */
-static bool
-row_is_superseded(RpApplyTransaction *txn, RpOpenRelation *open)
-{
-	if (!rp_row_find(open, open->store, open->local))
-		return false;
-	(void) rp_row_version(txn, open, open->local);
-	rp_own_log_follow_captured();
-	ExecClearTuple(open->local);
-	return true;
-}
-
-/*
- * The row is back in the table. Remove it if a client has deleted its key or truncated the table,
- * and apply did not know that yet.
- *
- * The notes (displaced_notes.c) answer this: they contain the local writes that were not known when
- * the row was displaced. Tombstones would not do. The row may have beaten a tombstone because of a
- * change of the table's handler, and once that change is settled, there is no record of this.
- */
-static void
-row_confirm(RpApplyTransaction *txn, RpOpenRelation *open, const RpDisplacedRow *row)
-{
-	rp_apply_deletes_catch_up(txn, open->map->relid);
-	if (!rp_displaced_is_superseded(open->map->relid, row))
-		return;
-	CommandCounterIncrement();
-	rp_row_delete(open, open->store);
-}
-
-/*
- * End a complete walk: delete the pins that are no longer needed, and forget the table if it has no
- * displaced row left.
+ * End a walk over all rows: delete the pins that are no longer needed, and forget the table if it
+ * has no displaced row left.
  */
 static void
 table_end(Walk *walk)
@@ -562,6 +571,7 @@ table_end(Walk *walk)
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(walk->context);
+	rp_displaced_watches_complete(walk->relid, walk->judged);
 	if (left == NIL)
 		rp_displaced_table_done(walk->relid);
 }
@@ -609,35 +619,6 @@ others_publish(void)
 	rp_progress_write_end(node);
 }
 
-/* Start a transaction, with a snapshot and a memory context for the work on one row. */
-static void
-transaction_begin(RpApplyTransaction *txn)
-{
-	rp_writing_begin();
-	before.changed = false;
-	txn->change_context = AllocSetContextCreate(TopTransactionContext, "replp2p displaced row",
-												ALLOCSET_DEFAULT_SIZES);
-	MemoryContextSwitchTo(TopTransactionContext);
-}
-
-/* Run the code of the table's owner as that owner, until the transaction ends. */
-static void
-owner_become(RpOpenRelation *open)
-{
-	rp_owner_begin(open->map->role, &before);
-}
-
-/* Commit the transaction, under the replication origin that was set, if any. */
-static void
-transaction_end(RpApplyTransaction *txn)
-{
-	rp_owner_end(&before);
-	rp_unique_resolve(txn);
-	rp_triggers_end();
-	PopActiveSnapshot();
-	rp_apply_origin_commit();
-}
-
 /*
  * Abort the transaction. Log the error, unless it repeats the last one, or only a local transaction
  * was in the way or not captured yet. The caller retries.
@@ -662,7 +643,7 @@ follow_failed(MemoryContext context)
 	}
 	else if (error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE &&
 			 error->sqlerrcode != ERRCODE_T_R_DEADLOCK_DETECTED &&
-			 error->sqlerrcode != RP_CAPTURE_IS_LATE &&
+			 !rp_error_is_pause(error->sqlerrcode) &&
 			 strncmp(last, error->message, sizeof(last) - 1) != 0)
 	{
 		strlcpy(last, error->message, sizeof(last));

@@ -100,17 +100,15 @@ rp_displaced_visit(const RpPassItem *item)
 			Oid relid = rp_pass_relid(item->tables[i]);
 			RpKeyHash hash = truncate_hash(relid);
 
-			if (!rp_displaced_may_be_in_table(relid))
-				continue;
 			rp_displaced_touch(relid);
-			note_add(relid, hash, true, &item->version);
+			if (rp_displaced_may_be_in_table(relid))
+				note_add(relid, hash, true, &item->version);
 		}
 		return;
 	}
-	if (!rp_displaced_may_be_in_table(rp_pass_relid(item->table)))
-		return;
-	rp_displaced_touch(rp_pass_relid(item->table));
-	if (!rp_pass_keys(item, NULL, &found))
+	rp_displaced_touch_logged(rp_pass_relid(item->table));
+	if (!rp_displaced_may_be_in_table(rp_pass_relid(item->table)) ||
+		!rp_pass_keys(item, NULL, &found))
 		return;
 	if (found.old && rp_displaced_may_have_key(found.old_key))
 		note_add(rp_pass_relid(item->table), found.old_key, false, &item->version);
@@ -158,6 +156,15 @@ sum_is_due(Oid relid, RpKeyHash hash)
 	return winner != NULL && winner->op != P2P_OP_DELETE;
 }
 
+/* Return whether the client has seen the displaced row, and so has its counters already. */
+static bool
+has_stand_in(const LocalNote *note)
+{
+	const List *rows = rp_displaced_get(note->relid, note->hash);
+
+	return rows != NIL && ((RpDisplacedRow *) linitial(rows))->has_stand_in;
+}
+
 /*
  * Return whether the displaced row of the note's key is to be deleted. In a tracked table, it is
  * kept if tracked_follow.c must first add up counters, or if a version of another node wins. By its
@@ -169,7 +176,7 @@ note_deletes_row(const LocalNote *note)
 	const RpTableHandlers *handlers = rp_handlers_of(note->relid);
 	const P2pKeyVersion *winner;
 
-	if (handlers == NULL || !handlers->tracked)
+	if (handlers == NULL || !handlers->tracked || has_stand_in(note))
 		return true;
 	if (sum_is_due(note->relid, note->hash))
 		return false; /* the key was touched when the note was made */
@@ -192,7 +199,7 @@ rp_displaced_is_superseded(Oid relid, const RpDisplacedRow *row)
 			LocalNote one = *note;
 
 			one.hash = row->hash;
-			if (note_deletes_row(&one))
+			if (row->has_stand_in || note_deletes_row(&one))
 				return true;
 		}
 	}

@@ -390,7 +390,8 @@ table_finish(RpTableHandlers *handlers)
 	handlers->tracked |=
 		n > 0 || handlers->nchanges > 1 ||
 		(handlers->nchanges == 1 &&
-		 (!handlers->changes[0].made.settled || handlers->changes[0].kind != RP_LAST_WRITER_WINS));
+		 (!handlers->changes[0].made.settled || (handlers->changes[0].kind != RP_LAST_WRITER_WINS &&
+												 handlers->changes[0].kind != RP_BY_STATEMENT)));
 }
 
 /*

@@ -77,9 +77,9 @@ typedef struct RpTableHandlers
 void rp_handlers_load(void);
 /*
  * Return the conflict handler and column merges of a table. Return NULL if the table is not
- * tracked, which means last_writer_wins and no merges. The result is valid until the transaction
- * ends. The caller must hold a lock on the table, so that no client of this node changes the
- * handler or a merge meanwhile.
+ * tracked, which means by_statement or last_writer_wins, and no merges. The result is valid until
+ * the transaction ends. The caller must hold a lock on the table, so that no client of this node
+ * changes the handler or a merge meanwhile.
  */
 const RpTableHandlers *rp_handlers_of(Oid relid);
 /*
@@ -101,7 +101,7 @@ bool rp_tracking_has_changed(void);
 P2pVersion rp_handler_epoch(const RpTableHandlers *handlers, const P2pKeyVersion *version);
 /*
  * Return the handler change whose version is epoch, a result of rp_handler_epoch(). NULL means that
- * the handler is last_writer_wins.
+ * the table had the default.
  */
 const RpHandlerChange *rp_handler_of_epoch(const RpTableHandlers *handlers,
 										   const P2pVersion *epoch);

@@ -43,8 +43,7 @@
  * ends, and increments handler_changes after it has acquired the lock. Apply reads that counter
  * in exclusive mode, and publishes it in handlers_settled after it has committed what it found. So
  * either apply sees the entry, or the counter shows that its finding is stale. Apply never waits
- * for the exclusive lock, because a client may hold a conflicting lock for a long time. The same
- * lock protects RpNode.lacks_by_column.
+ * for the exclusive lock, because a client may hold a conflicting lock for a long time.
  *
  * Called by rules.c for changes that are made here, by apply for those of other nodes and
  * for settling, and by join/tables/own_tables.c for those of the donor.
@@ -130,6 +129,7 @@ static const char *const handler_names[] = {
 	[RP_VECTOR_CLOCK] = "vector_clock",
 	[RP_CUSTOM] = "custom",
 	[RP_BY_COLUMN] = "by_column",
+	[RP_BY_STATEMENT] = "by_statement",
 };
 
 static const char *const merge_names[] = {
@@ -425,8 +425,6 @@ rp_handler_entry_add(RpNode *node, const RpHandlerRow *row, Oid relid, AttrNumbe
 			SPI_OK_INSERT, args, lengthof(args)) == 0)
 		return false;
 	pg_atomic_fetch_add_u64(&node->handler_changes, 1);
-	if (strcmp(row->setting, handler_names[RP_BY_COLUMN]) == 0)
-		pg_atomic_write_u32(&node->lacks_by_column, 0);
 	xact_changes_note(node);
 	old = MemoryContextSwitchTo(TopTransactionContext);
 	copy = palloc(sizeof(RpHandlerRow));
@@ -642,10 +640,6 @@ rp_handlers_settle(RpNode *node)
 		for (uint64 i = 0; i < n; i++)
 			entry_settle(node, &entries[i], &stable, &applied);
 		superfluous_delete();
-		pg_atomic_write_u32(&node->lacks_by_column,
-							rp_catalog_run("SELECT FROM replp2p.table_handlers"
-										   " WHERE setting = 'by_column'",
-										   SPI_OK_SELECT, NULL, 0) == 0);
 		if (rp_catalog_run("SELECT FROM replp2p.table_handlers WHERE NOT settled", SPI_OK_SELECT,
 						   NULL, 0) == 0)
 		{

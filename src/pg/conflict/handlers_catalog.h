@@ -18,8 +18,12 @@ typedef enum RpHandlerKind
 	RP_LAST_WRITER_WINS = 0,
 	RP_VECTOR_CLOCK,
 	RP_CUSTOM,
-	RP_BY_COLUMN
+	RP_BY_COLUMN,
+	RP_BY_STATEMENT
 } RpHandlerKind;
+
+/* An SQL condition for the rows of table_handlers that need key sets (key_set.h). */
+#define RP_SETTING_IS_TRACKED "setting NOT IN ('by_statement', 'last_writer_wins', 'none')"
 
 /* The column merges that set_column_merge() can choose. */
 typedef enum RpMergeKind

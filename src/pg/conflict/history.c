@@ -13,6 +13,11 @@
  * removed. Besides the replaced rows, these are the rows that a DROP or TRUNCATE had not seen
  * (apply/write/lost_rows.c). Their message is the name of the table, by which health() counts them.
  * A row of a dropped table has no relation, so that only roles which may read everything see it.
+ * An insert that another row has replaced (lost_inserts.c) waits likewise. An application can cause
+ * any number of those, so only the latest stay, up to rp_lost_inserts_limit().
+ *
+ * A removed parent is the only copy of the row that brings its orphans back. So it stays while any
+ * orphan lacks a row of its table. The same limit applies.
  *
  * The column relationship compares the incoming change with the version that it met here. It is
  * "concurrent" if the origin of the change had not seen that version, otherwise "after". It cannot
@@ -23,7 +28,7 @@
  * (join/differences/differences.c).
  *
  * Images are built as the owner of the table, because casts from its types to json may run any
- * user's functions. Only the insertion into the history runs as the owner of the extension.
+ * user's functions. An ordinary conflict has packed rows in their place (rows/packed_rows.c).
  *
  * Called by apply/write/key.c, tracked.c and unique.c, within the transaction that is being
  * applied, and by a join.
@@ -39,19 +44,27 @@
 #include "p2p_batch.h"
 
 #include "conflict/history.h"
+#include "conflict/history_table.h"
+#include "conflict/lost_inserts.h"
 #include "node/subjects/conflict_counts.h"
 #include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
+#include "rows/packed_rows.h"
 #include "rows/row_body.h"
 #include "rows/row_image.h"
 #include "support/attempt.h"
+#include "support/pinned_settings.h"
 #include "support/settings.h"
 #include "tables/replica_identity.h"
 #include "versions/key_index.h"
 
 /* Prune early when the row limit divided by this number has been written since the last pruning. */
 #define PRUNE_FRACTION 10
+/* To prune costs as much as several conflicts. */
+#define PRUNE_LEAST 100
+/* So many lost inserts are kept even if the history is switched off. */
+#define LEAST_LOST_INSERTS 100
 
 /*
  * What one side of a conflict was: a row, even if its image is too large to be kept, or a delete.
@@ -59,45 +72,20 @@
 #define SIDE_ROW 'r'
 #define SIDE_DELETE 'd'
 
+/* SQL: the entry is no parent that an orphan may lack. The subquery runs only for a parent. */
+#define IS_NO_NEEDED_PARENT \
+	"CASE WHEN conflict_type = '" RP_PARENT_REMOVED_TYPE "' THEN relation NOT IN (" \
+	" SELECT unnest(confrelid || ARRAY(SELECT relid::oid FROM pg_partition_tree(confrelid)))" \
+	" FROM pg_constraint WHERE contype = 'f' AND conname IN (SELECT (by_key ->> 0)::name" \
+	" FROM replp2p.displaced_rows)) ELSE true END"
+
 /* Rows written since the history was last pruned. */
 static int64 unpruned = 0;
 
-static void image_of(const RpConflictRecord *record, TupleTableSlot *slot, bool key_only,
-					 RpRowImage *image);
 static bool loses_to_truncate(const RpApplyTransaction *txn, const RpConflictRecord *record);
-static void conflict_insert(RpApplyTransaction *txn, const RpConflictRecord *record);
+static void conflict_insert(RpApplyTransaction *txn, const RpConflictRecord *record, bool awaits);
 static const char *relationship_of(RpApplyTransaction *txn, const RpSlotVersion *local);
-static void history_insert(const RpArg *args);
 static void history_prune(void);
-
-/* Parameters of the statement in history_insert(), in their order. */
-enum
-{
-	C_RELATION,
-	C_TYPE,
-	C_RESOLUTION,
-	C_MESSAGE,
-	C_KEY,
-	C_KEY_IMAGE,
-	C_LOCAL_ROW,
-	C_LOCAL_IMAGE,
-	C_LOCAL_SIDE,
-	C_REMOTE_ROW,
-	C_REMOTE_IMAGE,
-	C_REMOTE_SIDE,
-	C_APPLIED_ROW,
-	C_LOSER,
-	C_LOCAL_SLOT,
-	C_LOCAL_SEQ,
-	C_LOCAL_STAMP,
-	C_REMOTE_SLOT,
-	C_REMOTE_SEQ,
-	C_REMOTE_STAMP,
-	C_RELATIONSHIP,
-	C_UNSENT,
-	C_UNIT,
-	C_COUNT
-};
 
 /* Set the two parameters of an image; only the first if exact is negative. */
 static void
@@ -131,18 +119,45 @@ arg_awaits(bool awaits_acknowledgement)
 	return rp_arg_bytes(awaits_acknowledgement ? "" : NULL, 0);
 }
 
+/* Return whether an incoming insert has lost to the row of its key. */
+static bool
+is_replaced_insert(const RpConflictRecord *record)
+{
+	return record->conflict == P2P_INSERT_EXISTS && !record->incoming_wins &&
+		   record->message == NULL && record->local_row != NULL &&
+		   record->remote_row == record->open->incoming;
+}
+
 void
 rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
 {
 	RpConflictRecord named = *record;
+	bool awaits;
 
+	if (named.type == NULL)
+		named.type = p2p_conflict_name(record->conflict);
 	named.is_truncated |= loses_to_truncate(txn, record);
 	if (named.is_truncated)
 	{
 		named.type = RP_TABLE_TRUNCATED_TYPE;
 		named.message = table_name(record->open->map->relid);
 	}
-	conflict_insert(txn, &named);
+	awaits = named.is_truncated && (record->incoming_wins || record->remote_row != NULL);
+	if (!named.is_truncated && is_replaced_insert(record) &&
+		rp_insert_is_lost(txn, record->open, record->local_row))
+	{
+		awaits = true;
+		named.message = table_name(record->open->map->relid);
+	}
+	if (awaits || rp_conflict_history_rows > 0 || strcmp(named.type, RP_PARENT_REMOVED_TYPE) == 0)
+		conflict_insert(txn, &named, awaits);
+	rp_conflict_count(txn->node, record->open->map->relid, named.type,
+					  !record->is_serial && !record->none_lost);
+	txn->conflicts++;
+	/* the apply worker must not meet rows of the history that a parallel worker has locked */
+	if (rp_apply_may(txn)->has_worker_state && !named.is_truncated &&
+		++unpruned > Max(rp_conflict_history_rows / PRUNE_FRACTION, PRUNE_LEAST))
+		history_prune();
 }
 
 /* Return whether a TRUNCATE has overruled a change, whatever was written to its key since. */
@@ -153,53 +168,106 @@ loses_to_truncate(const RpApplyTransaction *txn, const RpConflictRecord *record)
 
 	return !record->incoming_wins && !record->none_lost &&
 		   rp_keyindex_tombstone(record->open->map->relid, (RpKeyHash) {0}, &truncated) &&
-		   rp_slot_version_compare(&truncated, &txn->slot_version) > 0;
+		   (rp_slot_version_compare(&truncated, &txn->slot_version) > 0 ||
+			(record->conflict == P2P_UPDATE_DELETED &&
+			 rp_slot_version_compare(&truncated, &record->local) == 0));
 }
 
-/* Write one row of the history, and count the conflict. */
+/*
+ * Choose the columns of the rows of a conflict. An incoming row has only the values that were
+ * received: it lacks columns that do not exist at the origin, and values that were not sent.
+ */
 static void
-conflict_insert(RpApplyTransaction *txn, const RpConflictRecord *record)
+rows_choose(const RpConflictRecord *record, RpRowToPack *rows)
 {
-	bool awaits = record->is_truncated && (record->incoming_wins || record->remote_row != NULL);
-	const char *type = record->type ? record->type : p2p_conflict_name(record->conflict);
+	const RpOpenRelation *open = record->open;
+	const RpRelationMap *map = open->map;
+	bool *not_sent = palloc_array(bool, Max(map->natts, 1));
+	bool *not_key = memset(palloc_array(bool, Max(map->natts, 1)), true, map->natts);
+
+	for (int a = 0; a < map->natts; a++)
+		not_sent[a] = !open->given[a] || open->unavailable[a];
+	for (int k = 0; k < map->nkeys; k++)
+		not_key[map->key_attnos[k]] = false;
+	rows[RP_PACKED_KEY].slot = record->key;
+	rows[RP_PACKED_LOCAL].slot = record->local_row;
+	rows[RP_PACKED_REMOTE].slot = record->remote_row;
+	rows[RP_PACKED_APPLIED].slot = record->applied_row;
+	for (int r = 0; r < RP_PACKED_ROWS; r++)
+		rows[r].leave_out = rows[r].slot == open->incoming ? not_sent : NULL;
+	if (map->has_key)
+		rows[RP_PACKED_KEY].leave_out = not_key;
+}
+
+/* Set the images of the rows in args. Those that a TRUNCATE has removed may be larger. */
+static void
+images_set(const RpConflictRecord *record, const RpRowToPack *rows, RpArg *args)
+{
+	static const int json_columns[] = {RP_HISTORY_KEY, RP_HISTORY_LOCAL_ROW, RP_HISTORY_REMOTE_ROW,
+									   RP_HISTORY_APPLIED_ROW};
+	TupleDesc desc = RelationGetDescr(record->open->rel);
+	RpImageColumn *columns = palloc_array(RpImageColumn, Max(desc->natts, 1));
+
+	for (int r = 0; r < RP_PACKED_ROWS; r++)
+	{
+		RpRowImage image;
+
+		if (TupIsNull(rows[r].slot))
+			continue;
+		(record->is_truncated ? rp_image_make_whole : rp_image_make)(
+			columns, rp_image_columns(desc, rows[r].slot, rows[r].leave_out, columns), &image);
+		args_set_image(&image, args, json_columns[r],
+					   r == RP_PACKED_APPLIED ? -1 : json_columns[r] + 1);
+	}
+	/* revert_conflict() must insert the row even if the table has an equal one */
+	args[RP_HISTORY_KEY_IMAGE].isnull |= record->is_truncated && !record->open->map->has_key;
+}
+
+/* Set the rows of a conflict in args, as the owner of the table. */
+static void
+rows_set(const RpConflictRecord *record, RpArg *args)
+{
+	RpRowToPack rows[RP_PACKED_ROWS];
+	bool packs = !record->is_truncated && rp_history_packs_rows();
+	RpOwner before;
+
+	rows_choose(record, rows);
+	rp_owner_begin(record->open->map->role, &before);
+	rp_owner_next();
+	if (packs)
+		args[RP_HISTORY_PACKED_ROWS] =
+			(RpArg) {BYTEAOID,
+					 PointerGetDatum(rp_rows_pack(RelationGetDescr(record->open->rel), rows))};
+	else
+		images_set(record, rows, args);
+	rp_owner_end(&before);
+	args[RP_HISTORY_LOCAL_SIDE] = rp_arg_char(record->local_row ? SIDE_ROW : SIDE_DELETE);
+	args[RP_HISTORY_REMOTE_SIDE] = rp_arg_char(record->remote_row ? SIDE_ROW : SIDE_DELETE);
+}
+
+/* Write one row of the history. */
+static void
+conflict_insert(RpApplyTransaction *txn, const RpConflictRecord *record, bool awaits)
+{
 	const char *resolution = record->resolution      ? record->resolution
 							 : record->incoming_wins ? "apply_remote"
 													 : "keep_local";
-	RpArg args[C_COUNT];
-	RpRowImage image;
+	RpArg args[RP_HISTORY_COLUMNS] = {};
 
-	args[C_RELATION] = rp_arg_oid(record->open->map->relid);
-	args[C_TYPE] = rp_arg_text(type);
-	args[C_RESOLUTION] = rp_arg_text(resolution);
-	args[C_MESSAGE] = rp_arg_text(record->message);
-	image_of(record, record->key, true, &image);
-	/* revert_conflict() must insert the row even if the table has an equal one */
-	if (record->is_truncated && !record->open->map->has_key)
-		image.exact = (Datum) 0;
-	args_set_image(&image, args, C_KEY, C_KEY_IMAGE);
-	image_of(record, record->local_row, false, &image);
-	args_set_image(&image, args, C_LOCAL_ROW, C_LOCAL_IMAGE);
-	args[C_LOCAL_SIDE] = rp_arg_char(record->local_row ? SIDE_ROW : SIDE_DELETE);
-	image_of(record, record->remote_row, false, &image);
-	args_set_image(&image, args, C_REMOTE_ROW, C_REMOTE_IMAGE);
-	args[C_REMOTE_SIDE] = rp_arg_char(record->remote_row ? SIDE_ROW : SIDE_DELETE);
-	image_of(record, record->applied_row, false, &image);
-	args_set_image(&image, args, C_APPLIED_ROW, -1);
-	args[C_LOSER] = rp_arg_char(record->incoming_wins ? 'l' : 'r');
-	args[C_LOSER].isnull = record->none_lost;
-	args_set_version(&record->local, record->local.seq == 0, args, C_LOCAL_SLOT);
-	args_set_version(&txn->slot_version, false, args, C_REMOTE_SLOT);
-	args[C_RELATIONSHIP] = rp_arg_text(relationship_of(txn, &record->local));
-	args[C_UNSENT] = arg_awaits(awaits);
-	args[C_UNIT] = rp_arg_int4(P2P_WITHHELD);
-
-	history_insert(args);
-	rp_conflict_count(txn->node, record->open->map->relid, type);
-	txn->conflicts++;
-	/* the apply worker must not meet rows of the history that a parallel worker has locked */
-	if (rp_apply_may(txn)->has_worker_state && !record->is_truncated &&
-		++unpruned > rp_conflict_history_rows / PRUNE_FRACTION)
-		history_prune();
+	args[RP_HISTORY_RELATION] = rp_arg_oid(record->open->map->relid);
+	args[RP_HISTORY_TYPE] = rp_arg_text(record->type);
+	args[RP_HISTORY_RESOLUTION] = rp_arg_text(resolution);
+	args[RP_HISTORY_MESSAGE] = rp_arg_text(record->message);
+	rows_set(record, args);
+	args[RP_HISTORY_LOSER] = rp_arg_char(record->incoming_wins ? 'l' : 'r');
+	args[RP_HISTORY_LOSER].isnull = record->none_lost;
+	args_set_version(&record->local, record->local.seq == 0, args, RP_HISTORY_LOCAL_SLOT);
+	args_set_version(&txn->slot_version, false, args, RP_HISTORY_REMOTE_SLOT);
+	args[RP_HISTORY_RELATIONSHIP] = rp_arg_text(relationship_of(txn, &record->local));
+	args[RP_HISTORY_UNSENT] = arg_awaits(awaits);
+	args[RP_HISTORY_UNIT] = rp_arg_int4(P2P_WITHHELD);
+	args[RP_HISTORY_IS_SERIAL] = rp_arg_bool(record->is_serial);
+	rp_history_insert(args);
 }
 
 void
@@ -208,30 +276,31 @@ rp_conflict_keep_dropped(RpApplyTransaction *txn, const RpDroppedRow *row)
 	static const RpRowImage none = {0};
 	bool has_table = OidIsValid(row->relation);
 	const char *type = has_table ? RP_COLUMN_DROPPED_TYPE : RP_TABLE_DROPPED_TYPE;
-	RpArg args[C_COUNT];
+	RpArg args[RP_HISTORY_COLUMNS] = {};
 
-	args[C_RELATION] = rp_arg_oid(row->relation);
-	args[C_TYPE] = rp_arg_text(type);
-	args[C_RESOLUTION] = rp_arg_text("keep_local");
-	args[C_MESSAGE] = rp_arg_text(has_table ? table_name(row->relation)
-											: quote_qualified_identifier(row->schema, row->table));
-	args_set_image(&row->key, args, C_KEY, C_KEY_IMAGE);
-	args[C_KEY_IMAGE].isnull |= !row->has_key;
-	args_set_image(&none, args, C_LOCAL_ROW, C_LOCAL_IMAGE);
-	args[C_LOCAL_SIDE] = rp_arg_char(SIDE_DELETE);
-	args_set_image(&row->image, args, C_REMOTE_ROW, C_REMOTE_IMAGE);
-	args[C_REMOTE_SIDE] = rp_arg_char(row->is_delete ? SIDE_DELETE : SIDE_ROW);
-	args_set_image(&none, args, C_APPLIED_ROW, -1);
-	args[C_LOSER] = rp_arg_char('r');
-	args_set_version(&row->dropped, row->dropped.seq == 0, args, C_LOCAL_SLOT);
-	args_set_version(&row->written, false, args, C_REMOTE_SLOT);
-	args[C_RELATIONSHIP] = rp_arg_text("concurrent");
+	args[RP_HISTORY_RELATION] = rp_arg_oid(row->relation);
+	args[RP_HISTORY_TYPE] = rp_arg_text(type);
+	args[RP_HISTORY_RESOLUTION] = rp_arg_text("keep_local");
+	args[RP_HISTORY_MESSAGE] =
+		rp_arg_text(has_table ? table_name(row->relation)
+							  : quote_qualified_identifier(row->schema, row->table));
+	args_set_image(&row->key, args, RP_HISTORY_KEY, RP_HISTORY_KEY_IMAGE);
+	args[RP_HISTORY_KEY_IMAGE].isnull |= !row->has_key;
+	args_set_image(&none, args, RP_HISTORY_LOCAL_ROW, RP_HISTORY_LOCAL_IMAGE);
+	args[RP_HISTORY_LOCAL_SIDE] = rp_arg_char(SIDE_DELETE);
+	args_set_image(&row->image, args, RP_HISTORY_REMOTE_ROW, RP_HISTORY_REMOTE_IMAGE);
+	args[RP_HISTORY_REMOTE_SIDE] = rp_arg_char(row->is_delete ? SIDE_DELETE : SIDE_ROW);
+	args_set_image(&none, args, RP_HISTORY_APPLIED_ROW, -1);
+	args[RP_HISTORY_LOSER] = rp_arg_char('r');
+	args_set_version(&row->dropped, row->dropped.seq == 0, args, RP_HISTORY_LOCAL_SLOT);
+	args_set_version(&row->written, false, args, RP_HISTORY_REMOTE_SLOT);
+	args[RP_HISTORY_RELATIONSHIP] = rp_arg_text("concurrent");
 	/* a copy of the table still has the deleted row */
-	args[C_UNSENT] =
+	args[RP_HISTORY_UNSENT] =
 		arg_awaits(!row->is_delete || OidIsValid(rp_table_of(row->schema, row->table)));
-	args[C_UNIT] = rp_arg_int4(P2P_WITHHELD);
-	history_insert(args);
-	rp_conflict_count(txn->node, row->relation, type);
+	args[RP_HISTORY_UNIT] = rp_arg_int4(P2P_WITHHELD);
+	rp_history_insert(args);
+	rp_conflict_count(txn->node, row->relation, type, true);
 	txn->conflicts++;
 }
 
@@ -246,70 +315,38 @@ rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_del
 	RpImageColumn *columns = palloc_array(RpImageColumn, desc->natts);
 	bool *not_key = palloc_array(bool, desc->natts);
 	Bitmapset *key = rp_relation_key(rel);
-	RpArg args[C_COUNT];
+	RpArg args[RP_HISTORY_COLUMNS] = {};
 	RpRowImage image;
 	RpOwner before;
 
 	for (int a = 0; a < desc->natts; a++)
 		not_key[a] = !bms_is_member(a + 1, key);
-	args[C_RELATION] = rp_arg_oid(RelationGetRelid(rel));
-	args[C_TYPE] = rp_arg_text("replaced");
-	args[C_RESOLUTION] = rp_arg_text("apply_remote");
-	args[C_MESSAGE] = rp_arg_text(NULL);
+	args[RP_HISTORY_RELATION] = rp_arg_oid(RelationGetRelid(rel));
+	args[RP_HISTORY_TYPE] = rp_arg_text("replaced");
+	args[RP_HISTORY_RESOLUTION] = rp_arg_text("apply_remote");
+	args[RP_HISTORY_MESSAGE] = rp_arg_text(NULL);
 	rp_owner_begin(open->map->role, &before);
 	rp_image_make(columns, rp_image_columns(desc, row, not_key, columns), &image);
-	args_set_image(&image, args, C_KEY, C_KEY_IMAGE);
+	args_set_image(&image, args, RP_HISTORY_KEY, RP_HISTORY_KEY_IMAGE);
 	rp_image_make(columns, rp_image_columns(desc, row, NULL, columns), &image);
-	args_set_image(is_delete ? &none : &image, args, C_LOCAL_ROW, C_LOCAL_IMAGE);
-	args[C_UNSENT] = (RpArg) {BYTEAOID, PointerGetDatum(rp_rowbody_encode(open, row, is_delete))};
+	args_set_image(is_delete ? &none : &image, args, RP_HISTORY_LOCAL_ROW, RP_HISTORY_LOCAL_IMAGE);
+	args[RP_HISTORY_UNSENT] =
+		(RpArg) {BYTEAOID, PointerGetDatum(rp_rowbody_encode(open, row, is_delete))};
 	if (kept != NULL)
 		rp_image_make(columns, rp_image_columns(desc, kept, NULL, columns), &image);
-	args_set_image(kept != NULL ? &image : &none, args, C_REMOTE_ROW, C_REMOTE_IMAGE);
+	args_set_image(kept != NULL ? &image : &none, args, RP_HISTORY_REMOTE_ROW,
+				   RP_HISTORY_REMOTE_IMAGE);
 	rp_owner_end(&before);
-	args[C_UNIT] = rp_arg_int4(unit);
-	args[C_LOCAL_SIDE] = rp_arg_char(is_delete ? SIDE_DELETE : SIDE_ROW);
-	args[C_REMOTE_SIDE] = rp_arg_char(SIDE_ROW);
-	args[C_REMOTE_SIDE].isnull = kept == NULL;
-	args_set_image(&none, args, C_APPLIED_ROW, -1);
-	args[C_LOSER] = rp_arg_char('l');
-	args_set_version(&unknown, true, args, C_LOCAL_SLOT);
-	args_set_version(&unknown, true, args, C_REMOTE_SLOT);
-	args[C_RELATIONSHIP] = rp_arg_text(NULL);
-	history_insert(args);
-}
-
-/*
- * Build the image of a row as the owner of the table. The image of an incoming row has only the
- * values that were received: it lacks columns that do not exist at the origin, and values that were
- * not sent.
- */
-static void
-image_of(const RpConflictRecord *record, TupleTableSlot *slot, bool key_only, RpRowImage *image)
-{
-	RpOpenRelation *open = record->open;
-	TupleDesc desc = RelationGetDescr(open->rel);
-	RpImageColumn *columns = palloc_array(RpImageColumn, Max(desc->natts, 1));
-	bool *leave_out = palloc0_array(bool, Max(desc->natts, 1));
-	RpOwner before;
-	int n;
-
-	memset(image, 0, sizeof(*image));
-	if (slot == NULL || TTS_EMPTY(slot))
-		return;
-	for (int a = 0; a < desc->natts; a++)
-		leave_out[a] = (key_only && open->map->has_key) ||
-					   (slot == open->incoming && (!open->given[a] || open->unavailable[a]));
-	for (int k = 0; key_only && k < open->map->nkeys; k++)
-		leave_out[open->map->key_attnos[k]] = false;
-
-	rp_owner_begin(open->map->role, &before);
-	rp_owner_next();
-	n = rp_image_columns(desc, slot, leave_out, columns);
-	if (record->is_truncated)
-		rp_image_make_whole(columns, n, image);
-	else
-		rp_image_make(columns, n, image);
-	rp_owner_end(&before);
+	args[RP_HISTORY_UNIT] = rp_arg_int4(unit);
+	args[RP_HISTORY_LOCAL_SIDE] = rp_arg_char(is_delete ? SIDE_DELETE : SIDE_ROW);
+	args[RP_HISTORY_REMOTE_SIDE] = rp_arg_char(SIDE_ROW);
+	args[RP_HISTORY_REMOTE_SIDE].isnull = kept == NULL;
+	args_set_image(&none, args, RP_HISTORY_APPLIED_ROW, -1);
+	args[RP_HISTORY_LOSER] = rp_arg_char('l');
+	args_set_version(&unknown, true, args, RP_HISTORY_LOCAL_SLOT);
+	args_set_version(&unknown, true, args, RP_HISTORY_REMOTE_SLOT);
+	args[RP_HISTORY_RELATIONSHIP] = rp_arg_text(NULL);
+	rp_history_insert(args);
 }
 
 /* Return how the incoming transaction relates to a version that was here. */
@@ -328,44 +365,44 @@ relationship_of(RpApplyTransaction *txn, const RpSlotVersion *local)
 	return p2p_in_past(&dot, &txn->version.dot, txn->deps) ? "after" : "concurrent";
 }
 
-/* Insert the row. */
-static void
-history_insert(const RpArg *args)
-{
-	static RpStatement insert = {
-		"INSERT INTO replp2p.conflict_history (relation, conflict_type, resolution, message, key,"
-		" key_image,"
-		" local_row, local_image, local_side, remote_row, remote_image, remote_side, applied_row,"
-		" loser,"
-		" local_slot, local_seq, local_stamp, remote_slot, remote_seq, remote_stamp, relationship,"
-		" unsent, unit)"
-		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18,"
-		" $19,"
-		" $20, $21, $22, $23)",
-		SPI_OK_INSERT};
-
-	rp_statement_execute(&insert, args, C_COUNT);
-}
-
 /* Delete rows that are too old or exceed the row limit, in the running transaction. */
 static void
 history_prune(void)
 {
 	RpArg days[] = {rp_arg_int4(rp_conflict_history_days)};
 	RpArg rows[] = {rp_arg_int4(rp_conflict_history_rows)};
+	RpArg inserts[] = {rp_arg_int8(rp_lost_inserts_limit())};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
+	rp_setting_override("jit", "off"); /* the subquery looks expensive, and seldom runs */
 	rp_catalog_run("DELETE FROM replp2p.conflict_history"
 				   " WHERE detected_at < pg_catalog.now() - pg_catalog.make_interval(days => $1)"
-				   " AND unsent IS NULL",
+				   " AND unsent IS NULL AND " IS_NO_NEEDED_PARENT,
 				   SPI_OK_DELETE, days, lengthof(days));
 	rp_catalog_run("DELETE FROM replp2p.conflict_history"
 				   " WHERE id <= (SELECT pg_catalog.max(id) - $1 FROM replp2p.conflict_history)"
-				   " AND conflict_type <> 'replaced' AND unsent IS NULL",
+				   " AND conflict_type <> 'replaced' AND unsent IS NULL AND " IS_NO_NEEDED_PARENT,
 				   SPI_OK_DELETE, rows, lengthof(rows));
+	rp_catalog_run("DELETE FROM replp2p.conflict_history WHERE id IN (SELECT id"
+				   " FROM replp2p.conflict_history WHERE unsent IS NOT NULL"
+				   " AND conflict_type = 'insert_exists' ORDER BY id DESC OFFSET $1)",
+				   SPI_OK_DELETE, inserts, lengthof(inserts));
+	/* beyond the row limit, only the entries are left that the statement above has spared */
+	rp_catalog_run("DELETE FROM replp2p.conflict_history WHERE id IN (SELECT id"
+				   " FROM replp2p.conflict_history WHERE conflict_type = '" RP_PARENT_REMOVED_TYPE
+				   "'"
+				   " AND id <= (SELECT pg_catalog.max(id) - $1 FROM replp2p.conflict_history)"
+				   " ORDER BY id DESC OFFSET $1)",
+				   SPI_OK_DELETE, inserts, lengthof(inserts));
 	rp_catalog_close(&catalog);
 	unpruned = 0;
+}
+
+int
+rp_lost_inserts_limit(void)
+{
+	return Max(rp_conflict_history_rows, LEAST_LOST_INSERTS);
 }
 
 /* Prune the history and the conflict counters. */

@@ -21,6 +21,15 @@
 #define RP_COLUMN_DROPPED_TYPE "column_dropped"
 #define RP_TABLE_TRUNCATED_TYPE "table_truncated"
 
+/* The types of an orphan, and of the row that was its parent. */
+#define RP_PARENT_MISSING_TYPE "parent_missing"
+#define RP_PARENT_REMOVED_TYPE "parent_removed"
+
+/* Values of the column resolution, for a row that was made from several versions. */
+#define RP_RESOLUTION_MERGED "merged"
+#define RP_RESOLUTION_PARTLY_LOST "partly_lost"
+#define RP_RESOLUTION_REJECTED "error_winner_stands"
+
 /* A change whose table or column was dropped. */
 typedef struct RpDroppedRow
 {
@@ -46,6 +55,7 @@ typedef struct RpConflictRecord
 	const char *message; /* error message of a custom conflict handler, or NULL */
 	bool incoming_wins; /* the remote change won; if false, revert_conflict() restores remote_row */
 	bool none_lost;     /* the row now combines both sides, so there is no loser to restore */
+	bool is_serial;     /* one server gives the same row, so no statement has lost */
 	bool is_truncated;  /* a TRUNCATE has won; need not be set if the table has a key */
 	RpOpenRelation *open;
 	TupleTableSlot *key;
@@ -75,6 +85,8 @@ void rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool i
  * replp2p.conflict_history_rows. Also prune the conflict counters. Call in a transaction.
  */
 void rp_conflict_prune(void);
+/* Return how many lost inserts the history keeps until somebody acknowledges them. */
+int rp_lost_inserts_limit(void);
 
 /* Record that a join may have taken back writes of which it has no rows. health() then warns. */
 void rp_conflict_note_replaced(Oid relid, const char *message);

@@ -20,11 +20,11 @@
  *
  * Dropping covered versions does not change the result. The version that covers them is greater,
  * and a transaction that has not seen a covered version has not seen the covering one either. So
- * the winner, the siblings and the conflicts that are reported stay the same. The greatest
- * delete is kept. Column merges need covered versions, since a counter sums them, too. by_column
- * needs to know which columns they have changed. In their tables, covered versions move to the
- * archives of the set (core/p2p_archive.h). That needs memory, so it is done before a version is
- * added, and not after a commit.
+ * the winner, the siblings and the conflicts that are reported stay the same. The greatest delete
+ * and the decider are kept. Column merges need covered versions, since a counter sums them, too.
+ * by_column needs to know which columns they have changed. In their tables, covered versions move
+ * to the archives of the set (core/p2p_archive.h). That needs memory, so it is done before a
+ * version is added, and not after a commit.
  *
  * All that grows with the number of keys or writes is in a spill (support/spill.h).
  *

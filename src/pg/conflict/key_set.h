@@ -50,6 +50,14 @@ P2pKeySet *rp_keyset_get(Oid relid, RpKeyHash key);
 const P2pKeySet *rp_keyset_archives(const P2pKeySet *set, uint32 *count);
 /* Return what a version adds to a counter; NULL if it has no delta for the column. */
 const bytea *rp_keyversion_delta(const P2pKeyVersion *version, AttrNumber attno);
+/* Set has_shape and is_initial for the version of a change. Its op must be set. */
+static inline void
+rp_keyversion_set_rule(P2pKeyVersion *version, const RpRelationMap *map, P2pInsertKind insert_kind)
+{
+	version->has_shape = map->by_statement && version->op == P2P_OP_UPDATE;
+	version->is_initial =
+		map->by_statement && version->op == P2P_OP_INSERT && insert_kind != P2P_INSERT_UPDATES;
+}
 /* Return the columns that a version has changed. This is a P2pChangedBy. */
 P2pColumnBits rp_keyversion_changed(const P2pKeyVersion *version);
 /*

@@ -25,12 +25,9 @@
 #include "conflict/key_set.h"
 #include "conflict/key_set_build.h"
 #include "node/progress/progress.h"
-#include "rows/key_hash.h"
-#include "rows/row_decode.h"
-#include "versions/log_lookup.h"
 #include "versions/log_pass.h"
+#include "versions/logged_row.h"
 #include "versions/own_log.h"
-#include "versions/references.h"
 #include "versions/step.h"
 
 static void changed_tables_build(void);
@@ -44,7 +41,6 @@ static P2pKeyVersion version_of_item(const RpPassItem *item, P2pOp op);
 static const RpTableHandlers *handlers_if_tracked(Oid relid);
 static bool is_stable(RpNode *node, const RpSlotVersion *version);
 static Bitmapset *counters_of(const RpTableHandlers *handlers);
-static void image_visit(RpPassTable *table, const P2pValue *values, void *arg);
 
 /* Return the set of a key, after building the sets that are due. */
 P2pKeySet *
@@ -203,6 +199,7 @@ version_add(const RpPassItem *item, const RpTableHandlers *handlers, const RpPas
 	P2pKeyVersion version = version_of_item(item, op);
 	RpKeyPayload payload = {.slot = item->version.slot};
 
+	rp_keyversion_set_rule(&version, rp_pass_map(item->table), item->insert_kind);
 	rp_counter_deltas(handlers, &version, keys->old, keys->new, &payload);
 	payload.changed = rp_columns_changed(handlers, rp_pass_map(item->table), op, item->old_values);
 	rp_keyset_put(handlers->relid, op == P2P_OP_DELETE ? keys->old_key : keys->new_key, &version,
@@ -261,69 +258,25 @@ counters_of(const RpTableHandlers *handlers)
 	return counters;
 }
 
-/* What rp_keyset_image() searches for, and where the result goes. */
-typedef struct ImageSearch
-{
-	int member; /* the slot of the writer */
-	Oid relid;
-	RpKeyHash key;
-	TupleTableSlot *base;
-	TupleTableSlot *slot;
-	MemoryContext context; /* of the values */
-	bool found;
-} ImageSearch;
-
 /* Read the row image of a version back from the change log. */
 void
 rp_keyset_image(RpRelationMap *map, RpKeyHash key, const P2pKeyVersion *version,
 				TupleTableSlot *base, TupleTableSlot *slot)
 {
-	RpNode *node = rp_node_current();
-	int member = ((RpKeyPayload *) version->payload)->slot;
-	ImageSearch search = {member, map->relid, key, base, slot, CurrentMemoryContext, false};
-	RpSlotVersion writer = {(uint16) member, version->version.dot.seq, version->version.stamp};
+	uint16 member = ((RpKeyPayload *) version->payload)->slot;
+	RpLoggedRow row = {{member, version->version.dot.seq, version->version.stamp},
+					   version->step,
+					   map->relid,
+					   key,
+					   base};
 
 	Assert(version->op != P2P_OP_DELETE);
-	rp_log_lookup(node, &writer, version->step, image_visit, &search);
-	if (!search.found)
+	if (!rp_logged_row_read(&row, slot))
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("could not find the row that transaction " UINT64_FORMAT
 					   " of node \"%s\" wrote to table \"%s.%s\" in the change log",
-					   version->version.dot.seq, node->members[member].name, map->remote.schema,
-					   map->remote.name),
+					   version->version.dot.seq, rp_node_current()->members[member].name,
+					   map->remote.schema, map->remote.name),
 				errhint("If the replica identity of the table has changed since then, wait until "
 						"all members have applied that transaction."));
-}
-
-/* Callback of rp_log_lookup(): build the row. */
-static void
-image_visit(RpPassTable *table, const P2pValue *values, void *arg)
-{
-	ImageSearch *search = arg;
-	RpRelationMap *map = rp_pass_map(table);
-	MemoryContext old;
-	RpKeyHash key;
-	bool *given;
-	bool *unavailable;
-
-	if (map->relid != search->relid || !map->has_key)
-		return;
-	given = palloc_array(bool, Max(map->natts, 1));
-	unavailable = palloc_array(bool, Max(map->natts, 1));
-	values = rp_references_resolve(rp_node_current(), search->member, map, values);
-
-	old = MemoryContextSwitchTo(search->context);
-	rp_values_to_slot(map, values, search->slot, given, unavailable);
-	MemoryContextSwitchTo(old);
-	if (search->base)
-		slot_getallattrs(search->base);
-	for (int a = 0; a < map->natts; a++)
-	{
-		if ((given[a] && !unavailable[a]) || search->base == NULL)
-			continue;
-		search->slot->tts_values[a] = search->base->tts_values[a];
-		search->slot->tts_isnull[a] = search->base->tts_isnull[a];
-	}
-	key = rp_key_hash(map, search->slot);
-	search->found = key.h1 == search->key.h1 && key.h2 == search->key.h2;
 }

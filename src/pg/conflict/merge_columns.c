@@ -3,12 +3,12 @@
  *	  Columns with a merge (counter, max, min): their value is computed from several versions,
  *	  whichever version wins the row.
  *
- * max, min: the greatest or least value of the siblings that are not deletes, in the sort
- * order of the column's type. Nulls are ignored. The values are always read from the images in the
- * change logs. The row in the table cannot be used, because its value may come from a version that
- * has been covered since. Versions that are less than the greatest delete count, too. Otherwise
- * nodes would differ: the delete may be stable and dropped from the set while a lesser version,
- * concurrent with it, is still there.
+ * max, min: the greatest or least value of the siblings that are neither deletes nor updates of a
+ * deleted row, in the sort order of the column's type. Nulls are ignored. The values are always
+ * read from the images in the change logs. The row in the table cannot be used, because its value
+ * may come from a version that has been covered since. Versions that are less than the greatest
+ * delete count, too. Otherwise nodes would differ: the delete may be stable and dropped from the
+ * set while a lesser version, concurrent with it, is still there.
  *
  * counter: each version adds its delta, which is what it added on the node where it was written
  * (counter_delta.c). The row in the table has the sum so far. p2p_keyset_counter_step() decides
@@ -51,7 +51,7 @@ static bool was_counter(const RpTableHandlers *handlers, AttrNumber attno);
 static void extreme_merge(RpTrackedKey *t, AttrNumber attno, RpMergeKind kind);
 static void counter_merge(RpTrackedKey *t, AttrNumber attno);
 static P2pKeySet view_of_column(RpTrackedKey *t, AttrNumber attno);
-static Datum archive_sum(const RpTrackedKey *t, const P2pKeySet *archive, AttrNumber attno,
+static Datum archive_sum(const P2pKeySet *view, const P2pKeySet *archive, AttrNumber attno,
 						 Datum sum);
 static Datum value_to_numeric(RpOpenRelation *open, AttrNumber attno, Datum value);
 static Datum numeric_to_value(RpOpenRelation *open, AttrNumber attno, Datum number);
@@ -145,7 +145,8 @@ extreme_merge(RpTrackedKey *t, AttrNumber attno, RpMergeKind kind)
 		const RpImage *image;
 		int order;
 
-		if (t->siblings[i]->op == P2P_OP_DELETE)
+		if (t->siblings[i]->op == P2P_OP_DELETE ||
+			(t->siblings[i]->has_shape && p2p_keyset_is_spent(t->set, t->siblings[i])))
 			continue;
 		rows++;
 		image = rp_tracked_image(t, t->siblings[i]);
@@ -169,46 +170,62 @@ extreme_merge(RpTrackedKey *t, AttrNumber attno, RpMergeKind kind)
 		t->row->values[attno - 1] = best->values[attno - 1];
 }
 
-/* Return the value of a counter as numeric, after a step that changes it. */
 static Datum
-counter_sum(RpTrackedKey *t, AttrNumber attno, const P2pKeySet *view, P2pCounterStep step)
+counter_of(RpTrackedKey *t, AttrNumber attno, const RpImage *row)
+{
+	return row == NULL || row->isnull[attno - 1]
+			   ? number_from_text("0")
+			   : value_to_numeric(t->open, attno, row->values[attno - 1]);
+}
+
+/* Return the value of a counter as numeric, with the delta of the newcomer. */
+static Datum
+counter_add(RpTrackedKey *t, AttrNumber attno, const P2pKeySet *view)
 {
 	const P2pKeyVersion *newcomer = &view->versions[t->newcomer];
-	const RpImage *base = NULL;
+	Datum sum = counter_of(t, attno, t->here);
+
+	for (const P2pKeyVersion *repeated = NULL;
+		 (repeated = p2p_keyset_repeated(view, newcomer, repeated)) != NULL;)
+		sum = DirectFunctionCall2(numeric_sub, sum,
+								  rp_counter_add(number_from_text("0"),
+												 rp_keyversion_delta(repeated, attno)));
+	return rp_counter_add(sum, rp_keyversion_delta(newcomer, attno));
+}
+
+/* Return the value of a counter as numeric: that of its restart, and all greater deltas. */
+static Datum
+counter_restart(RpTrackedKey *t, AttrNumber attno, const P2pKeySet *view)
+{
+	const P2pKeyVersion *restart = p2p_keyset_restart(view);
 	uint32 narchives;
 	const P2pKeySet *archives = rp_keyset_archives(t->set, &narchives);
-	Datum sum;
+	Datum sum = counter_of(t, attno,
+						   restart->op == P2P_OP_DELETE
+							   ? NULL
+							   : rp_tracked_image(t, &t->set->versions[restart - view->versions]));
 
-	if (step == P2P_COUNTER_ADD)
-		base = t->here;
-	else if (newcomer->op != P2P_OP_DELETE)
-		base = rp_tracked_image(t, &t->set->versions[t->newcomer]);
-	sum = base == NULL || base->isnull[attno - 1]
-			  ? number_from_text("0")
-			  : value_to_numeric(t->open, attno, base->values[attno - 1]);
-	if (step == P2P_COUNTER_ADD)
-		return rp_counter_add(sum, rp_keyversion_delta(newcomer, attno));
-	/* counting restarts at the newcomer: add the deltas of all greater versions */
 	for (uint32 i = 0; i < narchives; i++)
-		sum = archive_sum(t, &archives[i], attno, sum);
+		sum = archive_sum(view, &archives[i], attno, sum);
 	for (uint32 i = 0; i < view->count; i++)
 	{
-		const bytea *delta = rp_keyversion_delta(&view->versions[i], attno);
+		const P2pKeyVersion *version = &view->versions[i];
 
-		if (delta && p2p_keyversion_compare(&view->versions[i], newcomer) > 0)
-			sum = rp_counter_add(sum, delta);
+		if (version->is_delta && p2p_keyversion_compare(version, restart) > 0 &&
+			!p2p_keyset_is_spent(view, version))
+			sum = rp_counter_add(sum, rp_keyversion_delta(version, attno));
 	}
 	return sum;
 }
 
-/* Add the deltas of the versions in an archive that are greater than the newcomer. */
+/* Add the deltas of the versions in an archive that count. */
 static Datum
-archive_sum(const RpTrackedKey *t, const P2pKeySet *archive, AttrNumber attno, Datum sum)
+archive_sum(const P2pKeySet *view, const P2pKeySet *archive, AttrNumber attno, Datum sum)
 {
-	const P2pKeyVersion *newcomer = &t->set->versions[t->newcomer];
+	const P2pKeyVersion *restart = p2p_keyset_restart(view);
 	uint32 i = archive->count;
 
-	while (i > 0 && p2p_keyversion_compare(&archive->versions[i - 1], newcomer) > 0)
+	while (i > 0 && p2p_keyversion_compare(&archive->versions[i - 1], restart) > 0)
 		i--;
 	while (i < archive->count)
 	{
@@ -217,9 +234,11 @@ archive_sum(const RpTrackedKey *t, const P2pKeySet *archive, AttrNumber attno, D
 
 		for (uint32 end = Min(i + DELTAS_AT_ONCE, archive->count); i < end; i++)
 		{
-			const bytea *delta = rp_keyversion_delta(&archive->versions[i], attno);
+			const P2pKeyVersion *version = &archive->versions[i];
+			const bytea *delta = rp_keyversion_delta(version, attno);
 
-			if (delta && p2p_keyset_find(t->set, &archive->versions[i]) == NULL)
+			if (delta && p2p_keyset_find(view, version) == NULL &&
+				!p2p_keyset_is_spent(view, version))
 				part = rp_counter_add(part, delta);
 		}
 		sum = rp_scratch_end_with(scratch, part);
@@ -250,7 +269,8 @@ counter_merge(RpTrackedKey *t, AttrNumber attno)
 	}
 	else
 	{
-		Datum sum = counter_sum(t, attno, &view, step);
+		Datum sum = step == P2P_COUNTER_ADD ? counter_add(t, attno, &view)
+											: counter_restart(t, attno, &view);
 
 		/* the winner's own value stays as it is, even if it exceeds the type modifier */
 		if (own_null || TupleDescAttr(t->open->map->desc, a)->attlen != -1 ||

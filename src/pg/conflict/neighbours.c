@@ -7,7 +7,7 @@
  * conflict with one another. check_exclusion_or_unique_constraint() of the server finds only the
  * first.
  *
- * Called by unique.c, always as the table's owner.
+ * Called by unique.c and displaced_due.c, always as the table's owner.
  */
 #include "postgres.h"
 
@@ -16,17 +16,23 @@
 #include "access/xact.h"
 #include "catalog/index.h"
 #include "catalog/pg_am.h"
+#include "catalog/pg_type.h"
+#include "common/hashfn.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "conflict/by_statement.h"
 #include "conflict/displaced.h"
 #include "conflict/key_set_build.h"
 #include "conflict/neighbours.h"
+#include "conflict/stand_ins.h"
 #include "conflict/tracked_image.h"
 #include "rows/key_hash.h"
+#include "rows/key_scan.h"
 #include "server/compat_indexes.h"
 #include "support/hash_table.h"
 #include "versions/key_index.h"
@@ -39,14 +45,15 @@ typedef enum Look
 	LOOK_BUSY
 } Look;
 
-static bool is_constraint(const RpApplyTransaction *txn, RpOpenRelation *open, int i);
+static bool is_constraint(RpOpenRelation *open, int i, bool with_deferred);
 static bool index_values(RpOpenRelation *open, int i, TupleTableSlot *row, Datum *values,
 						 bool *isnull);
 static Look index_look(RpOpenRelation *open, int i, const Datum *values, const bool *isnull,
 					   ItemPointer self, bool no_wait, List **rows);
 static void scan_keys(Relation index, const IndexInfo *info, const Datum *values,
 					  const bool *isnull, ScanKey keys);
-static bool row_agrees(RpOpenRelation *open, int i, const Datum *values, TupleTableSlot *row);
+static bool row_agrees(RpOpenRelation *open, int i, const Datum *values, const bool *isnull,
+					   TupleTableSlot *row);
 static Look rows_lock(RpOpenRelation *open, List *rows, bool no_wait);
 static void rows_drop(List *rows);
 static List *known_remove(List *rows, const List *neighbours);
@@ -69,7 +76,7 @@ rp_neighbours_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot
 		ListCell *cell;
 		Look look;
 
-		if (!is_constraint(txn, open, i) || !index_values(open, i, row, values, isnull))
+		if (!is_constraint(open, i, txn->complete) || !index_values(open, i, row, values, isnull))
 			continue;
 		do
 		{
@@ -95,6 +102,76 @@ rp_neighbours_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot
 	return true;
 }
 
+/*
+ * Return the hash of a value in a column of an index, or 0 if values with different hashes can
+ * conflict, as ranges that overlap do.
+ */
+static uint32
+value_hash(Relation index, const IndexInfo *info, int k, Datum value)
+{
+	Oid op = info->ii_ExclusionOps != NULL ? info->ii_ExclusionOps[k] : info->ii_UniqueOps[k];
+	RegProcedure left;
+	RegProcedure right;
+
+	if (!rp_equality_hashes(op, &left, &right) || left != right)
+		return 0;
+	return DatumGetUInt32(OidFunctionCall1Coll(left, index->rd_indcollation[k], value));
+}
+
+List *
+rp_neighbour_hashes(RpOpenRelation *open, TupleTableSlot *row)
+{
+	List *hashes = NIL;
+
+	for (int i = 0; i < open->result->ri_NumIndices; i++)
+	{
+		Relation index = open->result->ri_IndexRelationDescs[i];
+		const IndexInfo *info = open->result->ri_IndexRelationInfo[i];
+		Datum values[INDEX_MAX_KEYS];
+		bool isnull[INDEX_MAX_KEYS];
+		RpKeyHash *hash;
+
+		if (!is_constraint(open, i, true) || !index_values(open, i, row, values, isnull))
+			continue;
+		hash = palloc_object(RpKeyHash);
+		*hash = (RpKeyHash) {RelationGetRelid(index)};
+		for (int k = 0; k < IndexRelationGetNumberOfKeyAttributes(index); k++)
+			hash->h2 =
+				hash_combine64(hash->h2, isnull[k] ? 0 : value_hash(index, info, k, values[k]));
+		hashes = lappend(hashes, hash);
+	}
+	return hashes;
+}
+
+bool
+rp_rows_conflict(RpOpenRelation *open, TupleTableSlot *a, TupleTableSlot *b)
+{
+	for (int i = 0; i < open->result->ri_NumIndices; i++)
+	{
+		Datum values[INDEX_MAX_KEYS];
+		bool isnull[INDEX_MAX_KEYS];
+
+		if (is_constraint(open, i, true) && index_values(open, i, a, values, isnull) &&
+			row_agrees(open, i, values, isnull, b))
+			return true;
+	}
+	return false;
+}
+
+List *
+rp_constraint_indexes(RpOpenRelation *open)
+{
+	List *indexes = list_make1_oid(open->map->key_index);
+
+	for (int i = 0; i < open->result->ri_NumIndices; i++)
+	{
+		if (is_constraint(open, i, true))
+			indexes =
+				lappend_oid(indexes, RelationGetRelid(open->result->ri_IndexRelationDescs[i]));
+	}
+	return indexes;
+}
+
 void
 rp_neighbours_release(List *neighbours)
 {
@@ -106,12 +183,12 @@ rp_neighbours_release(List *neighbours)
 
 /* Return whether rows can conflict now in this index, which is not that of the key. */
 static bool
-is_constraint(const RpApplyTransaction *txn, RpOpenRelation *open, int i)
+is_constraint(RpOpenRelation *open, int i, bool with_deferred)
 {
 	Relation index = open->result->ri_IndexRelationDescs[i];
 
 	return RelationGetRelid(index) != open->map->key_index && index->rd_index->indisready &&
-		   (index->rd_index->indimmediate || txn->complete) &&
+		   (index->rd_index->indimmediate || with_deferred) &&
 		   (open->result->ri_IndexRelationInfo[i]->ii_ExclusionOps != NULL ||
 			(index->rd_index->indisunique && index->rd_rel->relam == BTREE_AM_OID));
 }
@@ -209,7 +286,7 @@ index_look(RpOpenRelation *open, int i, const Datum *values, const bool *isnull,
 	{
 		CHECK_FOR_INTERRUPTS();
 		if ((self != NULL && ItemPointerEquals(self, &out->tts_tid)) ||
-			(scan->xs_recheck && !row_agrees(open, i, values, out)))
+			(scan->xs_recheck && !row_agrees(open, i, values, isnull, out)))
 			continue;
 		wait_for = TransactionIdIsValid(dirty.xmin) ? dirty.xmin : dirty.xmax;
 		ExecMaterializeSlot(out); /* releases its buffer */
@@ -244,24 +321,25 @@ scan_keys(Relation index, const IndexInfo *info, const Datum *values, const bool
 							   values[k]);
 }
 
-/*
- * Return whether a row that a lossy index has found does conflict. Exclusion operators are strict.
- */
+/* Return whether a row conflicts with these values in the index. Its operators are strict. */
 static bool
-row_agrees(RpOpenRelation *open, int i, const Datum *values, TupleTableSlot *row)
+row_agrees(RpOpenRelation *open, int i, const Datum *values, const bool *isnull,
+		   TupleTableSlot *row)
 {
 	Relation index = open->result->ri_IndexRelationDescs[i];
-	IndexInfo *info = open->result->ri_IndexRelationInfo[i];
+	const IndexInfo *info = open->result->ri_IndexRelationInfo[i];
+	const Oid *functions = info->ii_ExclusionOps ? info->ii_ExclusionProcs : info->ii_UniqueProcs;
 	Datum others[INDEX_MAX_KEYS];
-	bool isnull[INDEX_MAX_KEYS];
+	bool are_null[INDEX_MAX_KEYS];
 
-	GetPerTupleExprContext(open->estate)->ecxt_scantuple = row;
-	FormIndexDatum(info, row, open->estate, others, isnull);
+	if (!index_values(open, i, row, others, are_null))
+		return false;
 	for (int k = 0; k < IndexRelationGetNumberOfKeyAttributes(index); k++)
 	{
-		if (isnull[k] ||
-			!DatumGetBool(OidFunctionCall2Coll(info->ii_ExclusionProcs[k],
-											   index->rd_indcollation[k], others[k], values[k])))
+		if (are_null[k] != isnull[k] ||
+			(!isnull[k] &&
+			 !DatumGetBool(OidFunctionCall2Coll(functions[k], index->rd_indcollation[k], others[k],
+												values[k]))))
 			return false;
 	}
 	return true;
@@ -298,14 +376,18 @@ rows_lock(RpOpenRelation *open, List *rows, bool no_wait)
 RpSlotVersion
 rp_neighbour_version(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row)
 {
-	RpSlotVersion version = rp_row_version(txn, open, row);
+	RpRowWriter writer = rp_row_writer(txn, open, row);
 	const RpTableHandlers *handlers = rp_handlers_of(open->map->relid);
+	RpSlotVersion version;
 	RpSlotVersion pinned;
 
+	if (rp_stand_in_original(txn, open, row, &version, NULL))
+		return version;
 	if (handlers != NULL && handlers->tracked)
-		return tracked_row_version(txn->node, open, row, &version);
-	/* if the last write of a row is stable, the key index can have an earlier one that is not */
-	if ((version.seq == 0 || rp_keyindex_has_rows()) && rp_displaced_pin_find(open, row, &pinned) &&
+		return tracked_row_version(txn->node, open, row, &writer.version);
+	version = rp_by_statement_winner(txn, open, row, &writer);
+	/* if the winner of a row is stable, a lesser version that is not can seem to be the winner */
+	if ((version.seq == 0 || writer.may_be_merged) && rp_displaced_pin_find(open, row, &pinned) &&
 		rp_slot_version_compare(&pinned, &version) > 0)
 		return pinned;
 	return version;

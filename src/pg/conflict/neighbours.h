@@ -33,6 +33,15 @@ typedef struct RpNeighbour
  */
 bool rp_neighbours_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
 						ItemPointer self, int how, List **neighbours);
+/*
+ * Return a hash (RpKeyHash *) for each such constraint in which a row can conflict. Rows that
+ * conflict have a common hash.
+ */
+List *rp_neighbour_hashes(RpOpenRelation *open, TupleTableSlot *row);
+/* Return whether two rows conflict in such a constraint. Neither need be in the table. */
+bool rp_rows_conflict(RpOpenRelation *open, TupleTableSlot *a, TupleTableSlot *b);
+/* Return the OIDs of the key's index and of the indexes of these constraints. */
+List *rp_constraint_indexes(RpOpenRelation *open);
 /* Drop the tuple slots in a list that rp_neighbours_find() has returned. */
 void rp_neighbours_release(List *neighbours);
 /*

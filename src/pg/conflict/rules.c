@@ -39,6 +39,7 @@
 
 #include "conflict/handler_function.h"
 #include "conflict/rules.h"
+#include "node/status/protocol.h"
 #include "query/catalog.h"
 #include "query/partition_bound.h"
 #include "server/compat_values.h"
@@ -141,6 +142,8 @@ rp_rule_set(RpRules *rules, Oid relid, const RpRule *rule, Oid function)
 		return false;
 	counter_and_custom_refuse(relid, rp_rules_of(rules, relid), rule);
 	placed_refuse(relid, rule);
+	if (strcmp(rule->setting, "by_statement") == 0)
+		rp_protocol_required(rules->node, P2P_PROTOCOL_SHAPES, "the conflict handler by_statement");
 	rp_catalog_open(&catalog);
 	change_publish(&row, relid);
 	(void) rp_handler_entry_add(rules->node, &row, relid, attno, NULL);
@@ -155,7 +158,7 @@ rp_rule_set(RpRules *rules, Oid relid, const RpRule *rule, Oid function)
 static bool
 is_default(const RpRule *rule)
 {
-	return strcmp(rule->setting, "last_writer_wins") == 0 || strcmp(rule->setting, "none") == 0;
+	return strcmp(rule->setting, "by_statement") == 0 || strcmp(rule->setting, "none") == 0;
 }
 
 /* Replace a rule of a table in memory. */
@@ -284,7 +287,7 @@ counter_and_custom_refuse(Oid relid, const List *present, const RpRule *rule)
 						: errmsg("table \"%s\" has handler custom, which cannot have a counter",
 								 get_rel_name(relid)),
 					errhint(
-						"Use handler vector_clock or last_writer_wins for tables with counters."));
+						"Use another handler, such as by_statement, for tables with counters."));
 	}
 }
 
@@ -292,7 +295,8 @@ counter_and_custom_refuse(Oid relid, const List *present, const RpRule *rule)
 static void
 placed_refuse(Oid relid, const RpRule *rule)
 {
-	if (is_default(rule) || !rp_table_is_placed(relid))
+	if (is_default(rule) || strcmp(rule->setting, "last_writer_wins") == 0 ||
+		!rp_table_is_placed(relid))
 		return;
 	ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 			errmsg("table \"%s\" must be on all nodes to have a conflict handler or a column merge",

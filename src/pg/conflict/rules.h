@@ -24,7 +24,7 @@ typedef struct RpRules
 
 /* Read the rules into CurrentMemoryContext. They stay true for the tables that are locked. */
 RpRules rp_rules_read(RpNode *node);
-/* Return the rules of a table, without last_writer_wins and none: RpRule *. */
+/* Return the rules of a table, without by_statement and none: RpRule *. */
 List *rp_rules_of(const RpRules *rules, Oid relid);
 /* Return the rule in such a list for a column, or the handler for "". NULL means the default. */
 RpRule *rp_rule_find(const List *list, const char *column);

@@ -60,9 +60,22 @@ shown_rows_alter(Oid relation, const char *column, const char *new_name)
 						  SPI_OK_UPDATE, args, lengthof(args));
 }
 
+/* An error would otherwise name a value that the user cannot find in the table. */
+static void
+conversion_context(void *name)
+{
+	errcontext("converting a displaced row of table \"%s\": see replp2p.lost_work, or call "
+			   "replp2p.discard_displaced()",
+			   (const char *) name);
+}
+
 void
 rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, const char *change)
 {
+	ErrorContextCallback callback = {error_context_stack, conversion_context,
+									 get_rel_name(relation)};
+
+	error_context_stack = &callback;
 	if (column != NULL && strcmp(column, new_name) != 0)
 		shown_rows_alter(relation, column, new_name);
 	for (size_t p = 0; p < lengthof(places); p++)
@@ -99,4 +112,5 @@ rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, con
 		if (rel != NULL)
 			table_close(rel, NoLock);
 	}
+	error_context_stack = callback.previous;
 }

@@ -8,6 +8,7 @@
  * (key_set.h) knows them, and the row is always a function of the set:
  *
  *	handler				the row is
+ *	by_statement		for each column, the value of one head (by_statement.c)
  *	last_writer_wins	the winner's image
  *	vector_clock		the winner's image; the other versions are shown as siblings
  *	custom				the handler's function, folded over all siblings
@@ -46,6 +47,7 @@
 #include "utils/snapmgr.h"
 
 #include "conflict/by_column.h"
+#include "conflict/by_statement.h"
 #include "conflict/changed_columns.h"
 #include "conflict/counter_delta.h"
 #include "conflict/displaced.h"
@@ -56,6 +58,7 @@
 #include "conflict/merge_columns.h"
 #include "conflict/merge_function.h"
 #include "conflict/siblings.h"
+#include "conflict/stand_ins.h"
 #include "conflict/tracked.h"
 #include "conflict/unique.h"
 #include "rights/owner.h"
@@ -66,6 +69,7 @@
 #include "versions/new_keys.h"
 #include "versions/own_log.h"
 #include "versions/row_version.h"
+#include "versions/xid_versions.h"
 
 /* Displaced rows that are read at a time when a table is truncated. */
 #define TRUNCATE_ROWS 64
@@ -74,7 +78,7 @@ static bool row_is_complete(const RpTrackedKey *t);
 static P2pKeyVersion version_of_change(RpApplyTransaction *txn, P2pOp op);
 static void newcomer_add(RpApplyTransaction *txn, RpTrackedKey *t, P2pOp op);
 static void newcomer_find(RpTrackedKey *t, const P2pKeyVersion *version);
-static void key_judge_versions(RpTrackedKey *t);
+static void key_judge_versions(RpApplyTransaction *txn, RpTrackedKey *t);
 static bool key_store_row(RpApplyTransaction *txn, RpTrackedKey *t, bool *inserted);
 static bool absence_matters(RpTrackedKey *t);
 static bool absent_key_hold(RpApplyTransaction *txn, RpTrackedKey *t, bool *inserted);
@@ -191,7 +195,9 @@ rp_tracked_key_load(RpApplyTransaction *txn, RpTrackedKey *t)
 		t->here = rp_image_of_slot(open->image);
 	}
 	t->set = rp_keyset_of(open->map->relid, t->hash);
-	if (t->row_exists && rp_displaced_find(open, t->key, &version, open->image))
+	if (t->row_exists && rp_stand_in_original(txn, open, open->local, &t->row_version, open->image))
+		t->here = rp_image_of_slot(open->image);
+	else if (t->row_exists && rp_displaced_find(open, t->key, &version, open->image))
 	{
 		P2pVersion displaced = rp_version_of(t->node, &version);
 
@@ -221,6 +227,7 @@ newcomer_add(RpApplyTransaction *txn, RpTrackedKey *t, P2pOp op)
 	P2pKeyVersion version = version_of_change(txn, op);
 	RpKeyPayload payload = {.slot = txn->slot_version.slot};
 
+	rp_keyversion_set_rule(&version, t->open->map, txn->insert_kind);
 	rp_counter_deltas(t->handlers, &version, TTS_EMPTY(t->open->old) ? NULL : t->open->old,
 					  t->open->incoming, &payload);
 	payload.changed = rp_columns_changed(t->handlers, t->open->map, op, t->open->old_values);
@@ -251,7 +258,7 @@ rp_tracked_resolve(RpApplyTransaction *txn, RpTrackedKey *t)
 		newcomer = t->set->versions[t->newcomer];
 	do
 	{
-		key_judge_versions(t);
+		key_judge_versions(txn, t);
 		judged = *t->set;
 		stored = key_store_row(txn, t, &inserted);
 	} while (stored && inserted && set_has_grown(txn, t, judged.added, &newcomer));
@@ -263,11 +270,12 @@ rp_tracked_resolve(RpApplyTransaction *txn, RpTrackedKey *t)
 
 /* Find out which versions stand and which one wins, and build the row that must be here. */
 static void
-key_judge_versions(RpTrackedKey *t)
+key_judge_versions(RpApplyTransaction *txn, RpTrackedKey *t)
 {
 	const RpHandlerChange *handler = NULL;
 	P2pKeySet *set = t->set;
 	bool by_column;
+	bool by_statement;
 
 	t->images = palloc0_array(RpImage *, Max(set->count, 1));
 	t->siblings = palloc_array(const P2pKeyVersion *, Max(set->count, 1));
@@ -275,17 +283,20 @@ key_judge_versions(RpTrackedKey *t)
 	t->winner = p2p_keyset_winner(set);
 	t->newcomer_wins = t->winner && t->winner - set->versions == t->newcomer;
 	t->row = t->here;
-	t->merged = t->rewrite = false;
+	t->merged = t->rewrite = t->is_serial = false;
+	t->loser = NULL;
 	t->message = NULL;
 	if (t->winner == NULL || t->hands_off)
 		return;
 
 	handler = rp_handler_of_epoch(t->handlers, &t->winner->epoch);
 	by_column = handler && handler->kind == RP_BY_COLUMN && t->nsiblings > 1;
+	by_statement = !by_column && t->winner->has_shape && t->nsiblings > 1;
 	if (handler && handler->kind == RP_CUSTOM && t->nsiblings > 1 && !obeys_counter(t, t->winner))
 	{
 		RpImage *result;
 
+		by_statement = false;
 		t->rewrite = true;
 		if (rp_merge_function_fold(t, handler, &result, &t->message))
 		{
@@ -297,7 +308,7 @@ key_judge_versions(RpTrackedKey *t)
 	}
 	else if (t->winner->op == P2P_OP_DELETE)
 		t->row = NULL;
-	else if (t->here == NULL || t->newcomer_wins || by_column ||
+	else if (t->here == NULL || t->newcomer_wins || by_column || by_statement ||
 			 (t->newcomer < 0 && rp_tracked_slot_version(t->node, t->winner).slot != RP_SELF))
 		t->row = rp_tracked_image(t, t->winner);
 	if (t->row == NULL)
@@ -307,6 +318,8 @@ key_judge_versions(RpTrackedKey *t)
 	t->rewrite |= by_column;
 	if (by_column)
 		rp_by_column_merge(t);
+	else if (by_statement)
+		rp_by_statement_merge(txn, t);
 }
 
 /*
@@ -330,16 +343,8 @@ obeys_counter(RpTrackedKey *t, const P2pKeyVersion *version)
 static bool
 absence_matters(RpTrackedKey *t)
 {
-	if (rp_handlers_include(t->handlers, RP_CUSTOM) ||
-		rp_handlers_include(t->handlers, RP_BY_COLUMN))
-		return true;
-	for (int m = 0; m < t->handlers->nmerges; m++)
-	{
-		if (t->handlers->merges[m].kind == RP_MERGE_MAX ||
-			t->handlers->merges[m].kind == RP_MERGE_MIN)
-			return true;
-	}
-	return false;
+	return rp_handlers_include(t->handlers, RP_CUSTOM) ||
+		   rp_handlers_include(t->handlers, RP_BY_COLUMN) || t->handlers->nmerges > 0;
 }
 
 /*
@@ -413,13 +418,14 @@ key_store_row(RpApplyTransaction *txn, RpTrackedKey *t, bool *inserted)
 	if (t->row == NULL)
 	{
 		rp_unique_delete(txn, open);
-		if (t->over_displaced)
-			rp_displaced_drop(txn, open, t->key);
 		return true;
 	}
 	if (image_is_here(t) && !t->rewrite && !t->over_displaced && !t->newcomer_wins)
 		return true;
 	version = rp_tracked_slot_version(t->node, t->winner);
+	/* the table can cease to be tracked before this conflict is stable */
+	if (t->nsiblings > 1 && t->winner->has_shape)
+		rp_versions_mark_merged();
 	(void) rp_image_to_slot(t->row, open->store);
 	if (t->row_exists)
 		here = RP_HERE_LOCKED;
@@ -429,8 +435,6 @@ key_store_row(RpApplyTransaction *txn, RpTrackedKey *t, bool *inserted)
 	if (stored == RP_STORE_AGAIN)
 		return false;
 	t->held |= here == RP_HERE_NOTHING_HOLD;
-	if (t->over_displaced && stored == RP_STORED)
-		rp_displaced_drop(txn, open, t->key);
 	*inserted = !t->row_exists;
 	return true;
 }
@@ -450,7 +454,7 @@ set_has_grown(RpApplyTransaction *txn, RpTrackedKey *t, uint32 added, const P2pK
 	RpOpenRelation *open = t->open;
 	RpSlotVersion version;
 
-	if (txn->notes_new_keys && rp_apply_deletes_are_new(txn, open->map->relid) &&
+	if (txn->writes_first && rp_apply_deletes_are_new(txn, open->map->relid) &&
 		!rp_keyindex_any(t->hash, &version) &&
 		!rp_keyindex_tombstone(open->map->relid, t->hash, &version))
 		rp_new_key_note(txn, open->map->relid, t->hash);
@@ -482,13 +486,14 @@ conflict_note(RpApplyTransaction *txn, RpTrackedKey *t, const RpImage *before, P
 	record.conflict = p2p_keyset_conflict(t->set, newcomer, &other);
 	if (record.conflict == P2P_NO_CONFLICT)
 		return;
-	record.incoming_wins = t->newcomer_wins;
+	record.incoming_wins = t->loser != NULL ? t->loser != newcomer : t->newcomer_wins;
 	if (t->message)
-		record.resolution = "error_winner_stands";
+		record.resolution = RP_RESOLUTION_REJECTED;
 	else if (t->merged)
-		record.resolution = "merged";
+		record.resolution = t->loser != NULL ? RP_RESOLUTION_PARTLY_LOST : RP_RESOLUTION_MERGED;
 	record.message = t->message;
-	record.none_lost = t->merged;
+	record.none_lost = t->merged && t->loser == NULL;
+	record.is_serial = t->is_serial;
 	record.open = open;
 	record.key = t->key;
 	record.local = rp_tracked_slot_version(t->node, other);

@@ -32,6 +32,7 @@
 #include "conflict/displaced_follow.h"
 #include "conflict/key_set.h"
 #include "conflict/key_set_build.h"
+#include "conflict/orphans.h"
 #include "conflict/siblings.h"
 #include "conflict/tracked.h"
 #include "conflict/tracked_follow.h"
@@ -133,6 +134,7 @@ key_follow_next(RpNode *node)
 		key_follow(&txn, relid, hash);
 		rp_unique_resolve(&txn);
 		rp_triggers_end();
+		rp_orphans_displace(&txn);
 	}
 	PopActiveSnapshot();
 	CommitTransactionCommand();
@@ -233,7 +235,7 @@ key_follow_failed(RpNode *node)
 {
 	bool overdue = rp_time_limit_stop();
 	ErrorData *error = CopyErrorData();
-	bool late = error->sqlerrcode == RP_CAPTURE_IS_LATE ||
+	bool late = rp_error_is_pause(error->sqlerrcode) ||
 				(error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE && retry.delay_ms < RETRY_LAST_MS);
 	bool news;
 

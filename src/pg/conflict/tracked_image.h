@@ -60,8 +60,10 @@ typedef struct RpTrackedKey
 	bool newcomer_wins;
 	/* set has changed since winner and siblings were computed, so they must not be used */
 	bool moved;
-	RpImage *row; /* the row that the key must have; NULL if it must have none */
-	bool merged;  /* row was computed from other versions besides the winner */
+	RpImage *row;   /* the row that the key must have; NULL if it must have none */
+	bool merged;    /* row was computed from other versions besides the winner */
+	bool is_serial; /* by_statement has merged several heads, and no statement has lost */
+	const P2pKeyVersion *loser; /* or this head has seen one that may have */
 	bool rewrite; /* write the row even if it is unchanged; see key_store_row() in tracked.c */
 	/* error message if the handler has failed; the row is then that of the winner */
 	char *message;

@@ -26,6 +26,9 @@
  * another row is in the way. Only then are all conflicting rows looked up and locked
  * (neighbours.c), which waits for local transactions that are changing such a row.
  *
+ * An insert that meets a row leaves nothing behind. An update would stop a subscriber of this node
+ * with a duplicate key. So its transaction fails, and the retry looks first.
+ *
  * A local client that inserts a conflicting row at the same time is not missed either. If its index
  * entry is written before ours, we see it. If ours is written first, the client waits for us.
  *
@@ -49,13 +52,14 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "conflict/displaced.h"
+#include "conflict/displaced_due.h"
 #include "conflict/displaced_notes.h"
 #include "conflict/unverified.h"
 #include "conflict/history.h"
 #include "conflict/key_set_build.h"
 #include "conflict/merge_columns.h"
 #include "conflict/neighbours.h"
+#include "conflict/stand_ins.h"
 #include "conflict/unique.h"
 #include "node/subjects/ended.h"
 #include "p2p_unique.h"
@@ -66,6 +70,7 @@
 #include "rows/row_body.h"
 #include "support/scratch.h"
 #include "versions/key_index.h"
+#include "versions/own_log.h"
 
 /*
  * p2p_unique_judge() takes this many rows at a time. The row stands if it wins in every such call.
@@ -92,16 +97,15 @@ typedef struct Clash
 static bool is_tracked(RpOpenRelation *open);
 static RpStored store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 							   const RpSlotVersion *version);
+static bool has_neighbours(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointer self);
+static bool update_meets_rows(RpApplyTransaction *txn, RpOpenRelation *open);
 static bool key_hold(RpOpenRelation *open);
 static void store_displaced(RpApplyTransaction *txn, RpOpenRelation *open,
 							const RpSlotVersion *version, bool existed, List *neighbours,
 							RpNeighbour *greatest);
 static void neighbours_displace(RpApplyTransaction *txn, RpOpenRelation *open,
 								const RpSlotVersion *version, bool existed, List *neighbours);
-static TupleTableSlot *neighbour_add_up(RpApplyTransaction *txn, RpOpenRelation *open,
-										TupleTableSlot *row);
 static P2pConflict conflict_name(bool existed, List *neighbours);
-static void pin_renew(RpOpenRelation *open, const RpSlotVersion *version);
 
 RpStored
 rp_unique_store(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
@@ -109,37 +113,62 @@ rp_unique_store(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 {
 	RpStored stored = RP_STORED;
 	bool in_table = here == RP_HERE_LOCKED;
-	bool clashes = false;
 
-	rp_displaced_touch(open->map->relid);
-	if (!in_table)
-		clashes = !rp_row_insert(open);
-	else
-		clashes = rp_row_update(open, true) == RP_UPDATED_CLASHING;
-	if (clashes)
+	if (in_table ? update_meets_rows(txn, open) : !rp_row_insert(open))
 		stored = store_clashing(txn, open, here, version);
-	if (stored == RP_STORED)
-		pin_renew(open, version);
-	if (stored == RP_STORED && !in_table && rp_displaced_may_be_in_table(open->map->relid))
-		rp_displaced_drop(txn, open, open->store); /* the key's older displaced row */
-	return stored;
+	if (in_table && stored == RP_STORED && rp_row_update(open, true) == RP_UPDATED_CLASHING)
+	{
+		CommandCounterIncrement();
+		if (txn->writes_first || has_neighbours(txn, open, &open->store->tts_tid))
+			rp_apply_undo_write(txn);
+	}
+	if (stored != RP_STORED)
+		return stored;
+	rp_displaced_row_stored(open, open->store);
+	if (rp_displaced_may_be_in_table(open->map->relid))
+	{
+		rp_displaced_pin_renew(open, open->store, version); /* it can be a lesser version */
+		rp_displaced_drop(txn, open, open->store);          /* the key's older displaced row */
+	}
+	return RP_STORED;
 }
 
-void
-rp_unique_resolve_update(RpApplyTransaction *txn, RpOpenRelation *open)
+bool
+rp_unique_clear_way(RpApplyTransaction *txn, RpOpenRelation *open, const RpSlotVersion *version)
 {
-	Assert(!is_tracked(open)); /* so there is no pin to renew */
-	(void) store_clashing(txn, open, RP_HERE_LOCKED, &txn->slot_version);
+	List *neighbours;
+	RpNeighbour *greatest;
+	bool stands = rp_unique_judge_row(txn, open, open->store, version, NULL, true, &neighbours,
+									  &greatest) == RP_STANDS;
+
+	if (stands)
+		neighbours_displace(txn, open, version, false, neighbours);
+	rp_neighbours_release(neighbours);
+	return stands && neighbours != NIL;
 }
 
-/*
- * If the row in store is pinned, give the pin its new version: tracked_row_version relies on that.
- */
-static void
-pin_renew(RpOpenRelation *open, const RpSlotVersion *version)
+/* Return whether other rows may conflict with the row in store. In a commit group, apply cannot
+ * wait. */
+static bool
+has_neighbours(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointer self)
 {
-	if (is_tracked(open) && rp_displaced_may_be_in_table(open->map->relid))
-		rp_displaced_pin_renew(open, open->store, version);
+	List *neighbours;
+	bool has =
+		!rp_neighbours_find(txn, open, open->store, self, RP_NEIGHBOURS_NO_WAIT, &neighbours) ||
+		neighbours != NIL;
+
+	rp_neighbours_release(neighbours);
+	return has;
+}
+
+/* Look for rows that are in the way of an update, unless the transaction writes first. */
+static bool
+update_meets_rows(RpApplyTransaction *txn, RpOpenRelation *open)
+{
+	if (txn->writes_first || list_length(open->arbiters) <= 1)
+		return false;
+	rp_row_complete(open, CMD_UPDATE);
+	return has_neighbours(txn, open, &open->local->tts_tid);
 }
 
 void
@@ -192,7 +221,6 @@ rp_unique_resolve_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointer
 	bool exists = table_tuple_fetch_row_version(open->rel, &tid, snapshot, open->local);
 	/* the transaction that wrote the row, for the conflict history */
 	RpApplyTransaction writer = *txn;
-	List *neighbours;
 	RpSlotVersion version;
 	RpScratch scratch;
 
@@ -201,12 +229,11 @@ rp_unique_resolve_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointer
 		return;
 	scratch = rp_scratch_begin();
 	ExecCopySlot(open->store, open->local);
-	open->store->tts_tid = tid;
-	/* in a commit group, apply does not wait */
-	if (!rp_neighbours_find(txn, open, open->store, &tid, RP_NEIGHBOURS_NO_WAIT, &neighbours) ||
-		neighbours != NIL)
+	open->local->tts_tid = tid;
+	if (has_neighbours(txn, open, &tid))
 	{
-		version = rp_neighbour_version(txn, open, open->local);
+		if (!rp_stand_in_original(txn, open, open->local, &version, open->store))
+			version = rp_neighbour_version(txn, open, open->local);
 		/* the row has the version of another transaction, which the history must name */
 		if (rp_slot_version_compare(&version, &txn->slot_version) != 0)
 		{
@@ -217,7 +244,6 @@ rp_unique_resolve_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointer
 		(void) store_clashing(&writer, open, RP_HERE_LOCKED, &version);
 		txn->conflicts = writer.conflicts;
 	}
-	rp_neighbours_release(neighbours);
 	ExecClearTuple(open->local);
 	ExecClearTuple(open->store);
 	rp_scratch_end(scratch);
@@ -226,8 +252,9 @@ rp_unique_resolve_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointer
 void
 rp_unique_delete(RpApplyTransaction *txn, RpOpenRelation *open)
 {
-	(void) txn;
-	rp_displaced_touch(open->map->relid);
+	if (rp_displaced_may_be_in_table(open->map->relid))
+		rp_displaced_drop(txn, open, open->local); /* the row may be a stand-in */
+	rp_displaced_key_deleted(open, open->local);
 	rp_row_delete(open, open->local);
 }
 
@@ -254,8 +281,19 @@ rp_unique_round_count(const RpOpenRelation *open, int *rounds)
 }
 
 /*
- * Resolve a conflict that writing the row in store has met. If the row replaces one in the table,
- * it is written already; otherwise the failed insert has left nothing behind.
+ * Call this before a locked row leaves its table to be displaced. No earlier write of a client may
+ * supersede it then (displaced_notes.c). Such a write can have the greater version: an update is
+ * void if it had not seen the insert that wins.
+ */
+static void
+local_writes_learn(void)
+{
+	rp_own_log_follow_captured();
+}
+
+/*
+ * Resolve the conflicts of the row in store. If it replaces the row in open->local and stands, the
+ * caller writes it, unless it has done so before.
  */
 static RpStored
 store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
@@ -275,7 +313,7 @@ store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 		rp_unique_round_count(open, &rounds);
 		CommandCounterIncrement(); /* make our own tuples visible to us */
 		verdict = rp_unique_judge_row(txn, open, open->store, version,
-									  in_table ? &open->store->tts_tid : NULL, true, &neighbours,
+									  in_table ? &open->local->tts_tid : NULL, true, &neighbours,
 									  &greatest);
 		if (verdict == RP_BUSY)
 			ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
@@ -292,9 +330,11 @@ store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 				rp_neighbours_release(neighbours);
 				return RP_STORE_AGAIN;
 			}
-			/* the update is written already, and has lost */
 			if (in_table)
-				rp_row_delete(open, open->store);
+			{
+				local_writes_learn();
+				rp_row_delete(open, open->local);
+			}
 			store_displaced(txn, open, version, existed, neighbours, greatest);
 			rp_neighbours_release(neighbours);
 			return RP_STORED_DISPLACED;
@@ -303,9 +343,9 @@ store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 			return RP_STORE_AGAIN; /* the key itself has a row, or the conflicting row is gone */
 		neighbours_displace(txn, open, version, existed, neighbours);
 		rp_neighbours_release(neighbours);
+		CommandCounterIncrement();
 		if (in_table)
 			return RP_STORED;
-		CommandCounterIncrement();
 		/* this fails if a client has written another conflicting row meanwhile */
 		if (rp_row_insert(open))
 			return RP_STORED;
@@ -335,12 +375,15 @@ static const char *
 loser_keep(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *loser,
 		   const RpSlotVersion *version, TupleTableSlot *winner, const RpSlotVersion *greater)
 {
+	RpDisplacer by;
+
 	if (!open->map->has_key)
 	{
 		rp_unverified_add(open->map->relid);
 		return NULL;
 	}
-	rp_displaced_put(txn, open, loser, version, winner, greater);
+	by = rp_displacer_of(open, winner, greater);
+	rp_displaced_put(txn, open, loser, version, &by);
 	return "displaced";
 }
 
@@ -390,12 +433,12 @@ neighbours_displace(RpApplyTransaction *txn, RpOpenRelation *open, const RpSlotV
 		RpNeighbour *other = lfirst(cell);
 		RpConflictRecord record = {0};
 		RpScratch scratch = rp_scratch_begin();
-		TupleTableSlot *summed = neighbour_add_up(txn, open, other->row);
+		TupleTableSlot *whole = rp_row_to_displace(txn, open, other->row);
 
-		record.resolution = loser_keep(txn, open, summed ? summed : other->row, &other->version,
+		record.resolution = loser_keep(txn, open, whole ? whole : other->row, &other->version,
 									   open->store, version);
-		if (summed)
-			ExecDropSingleTupleTableSlot(summed);
+		if (whole)
+			ExecDropSingleTupleTableSlot(whole);
 		rp_row_delete(open, other->row);
 		record.conflict = conflict_name(existed, neighbours);
 		record.incoming_wins = true;
@@ -411,25 +454,26 @@ neighbours_displace(RpApplyTransaction *txn, RpOpenRelation *open, const RpSlotV
 }
 
 /*
- * Add up the counters of a row that is about to be displaced and of the displaced row with the same
- * key. Both exist if a local client has inserted the key of a displaced row, and tracked_follow.c
- * has not added them up yet. Returns the row with the sums, which replaces the displaced row; the
- * caller drops the slot. NULL: there is no such displaced row.
+ * A tracked table can have a row and a displaced row with the same key, if a local client has
+ * inserted that key, and tracked_follow.c has not added up their counters yet.
  */
-static TupleTableSlot *
-neighbour_add_up(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row)
+TupleTableSlot *
+rp_row_to_displace(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row)
 {
 	RpTrackedKey t = {.node = txn->node, .open = open, .newcomer = -1};
 	TupleTableSlot *displaced = NULL;
 	TupleTableSlot *summed = NULL;
 	RpSlotVersion version;
 
-	if (!is_tracked(open) || !rp_displaced_may_be_in_table(open->map->relid))
+	local_writes_learn();
+	if (!rp_displaced_may_be_in_table(open->map->relid))
 		return NULL;
+	displaced = MakeSingleTupleTableSlot(RelationGetDescr(open->rel), &TTSOpsVirtual);
+	if (rp_stand_in_original(txn, open, row, &version, displaced))
+		return displaced;
 	t.hash = rp_key_hash(open->map, row);
 	rp_displaced_notes_apply_to(open->map->relid, t.hash);
-	displaced = MakeSingleTupleTableSlot(RelationGetDescr(open->rel), &TTSOpsVirtual);
-	if (rp_displaced_find(open, row, &version, displaced))
+	if (is_tracked(open) && rp_displaced_find(open, row, &version, displaced))
 	{
 		P2pVersion older = rp_version_of(txn->node, &version);
 

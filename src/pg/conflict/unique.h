@@ -41,16 +41,23 @@ typedef enum RpStored
 RpStored rp_unique_store(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 						 const RpSlotVersion *version);
 /*
- * Call this if rp_row_update() has returned RP_UPDATED_CLASHING for a change of txn. Among
- * open->store and the rows that conflict with it, those with lesser versions are displaced. The
- * table must not be tracked.
- */
-void rp_unique_resolve_update(RpApplyTransaction *txn, RpOpenRelation *open);
-/*
  * Delete the locked row in open->local. After the commit, apply checks whether rows that it had
  * displaced can return.
  */
 void rp_unique_delete(RpApplyTransaction *txn, RpOpenRelation *open);
+
+/*
+ * Displace the rows that conflict with open->store, if all of them are less than `version`. Store
+ * nothing. Return whether a row was displaced.
+ */
+bool rp_unique_clear_way(RpApplyTransaction *txn, RpOpenRelation *open,
+						 const RpSlotVersion *version);
+/*
+ * Return what must be kept when a row of the table is displaced: the original of a stand-in, or the
+ * row with the sums of its counters. The caller drops the slot. NULL: the row itself.
+ */
+TupleTableSlot *rp_row_to_displace(RpApplyTransaction *txn, RpOpenRelation *open,
+								   TupleTableSlot *row);
 
 /*
  * Resolve the conflicts of the rows that txn has written and that may violate a deferrable

@@ -238,13 +238,14 @@ rp_version_set_is_contested(const RpVersionSet *in)
 	return in->set.count > 1 && p2p_keyset_siblings(&in->set, siblings, 2) > 1;
 }
 
-/* Drop covered versions, except for the greatest delete. */
+/* Drop covered versions, except for the greatest delete and the decider. */
 void
 rp_version_set_prune(RpVersionSet *in)
 {
 	P2pKeySet *set = &in->set;
 	const P2pKeyVersion *last_delete;
 	int64 keep = -1;
+	int64 decider = -1;
 	uint32 kept = 0;
 
 	if (set->count < 2)
@@ -252,9 +253,11 @@ rp_version_set_prune(RpVersionSet *in)
 	last_delete = p2p_keyset_last_delete(set);
 	if (last_delete)
 		keep = last_delete - set->versions;
+	if (p2p_keyset_decider(set) != NULL)
+		decider = p2p_keyset_decider(set) - set->versions;
 	for (uint32 i = 0; i < set->count; i++)
 	{
-		if (set->versions[i].covered && i != keep)
+		if (set->versions[i].covered && i != keep && i != decider)
 			version_release(&set->versions[i]);
 		else
 			set->versions[kept++] = set->versions[i];

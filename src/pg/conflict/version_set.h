@@ -69,8 +69,8 @@ void rp_version_set_archive(RpVersionSet *in, const P2pKeyVersion *next,
 /* Return whether the set has more than one sibling. */
 bool rp_version_set_is_contested(const RpVersionSet *in);
 /*
- * Remove the covered versions from the set, except for the greatest delete. A version is covered if
- * another version in the set has seen it.
+ * Remove the covered versions from the set, except for the greatest delete and the decider. A
+ * version is covered if another version in the set has seen it.
  */
 void rp_version_set_prune(RpVersionSet *in);
 /*

@@ -19,6 +19,7 @@
 #include "conflict/key_set.h"
 #include "conflict/writing.h"
 #include "rows/deferred.h"
+#include "rows/key_notes.h"
 #include "rows/transaction.h"
 #include "rows/triggers.h"
 #include "versions/key_index.h"
@@ -42,6 +43,7 @@ rp_writing_abort(void)
 	rp_keysets_abort();
 	rp_new_keys_abort();
 	rp_deferred_abort();
+	rp_key_notes_abort();
 	rp_triggers_abort();
 	rp_relations_abort();
 }

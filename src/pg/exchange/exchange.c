@@ -95,7 +95,6 @@
 #include "p2p_session.h"
 #include "rights/actor.h"
 #include "server/callbacks.h"
-#include "server/compat_settings.h"
 #include "server/compat_values.h"
 
 /* Apart from PUSH, the largest request is a GOSSIP with the states of all members. */
@@ -188,7 +187,6 @@ rp_exchange(PG_FUNCTION_ARGS)
 		length = VARSIZE_ANY_EXHDR(message);
 	}
 	rp_call_holds_snapshot = !rp_copy_is_open() && !rp_fetch_is_open();
-	rp_transaction_timeout_disable();
 	rp_watchdog_start();
 	commit_locally();
 	rp_shutdown_enter_peer();

@@ -17,6 +17,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
+#include "conflict/handlers_catalog.h"
 #include "feeds/changes.h"
 #include "feeds/read_rows.h"
 #include "query/catalog.h"
@@ -300,7 +301,7 @@ unmerged_add(Search *search, const RpSpan *span)
 		!rp_catalog_has_row("table_handlers"))
 		return;
 	foreach(cell, rp_catalog_oids("SELECT DISTINCT relation FROM replp2p.table_handlers"
-								  " WHERE setting NOT IN ('last_writer_wins', 'none')"))
+								  " WHERE " RP_SETTING_IS_TRACKED))
 	{
 		SentLeaf *sent = hash_search(search->leaves, &lfirst_oid(cell), HASH_FIND, NULL);
 

@@ -22,6 +22,7 @@
 #include "guard/row_hook.h"
 #include "guard/row_size.h"
 #include "guard/row_values.h"
+#include "guard/shapes.h"
 #include "guard/speculation.h"
 #include "guard/unchanged_values.h"
 #include "node/shmem.h"
@@ -29,6 +30,13 @@
 #include "server/check_options.h"
 #include "server/row_routing.h"
 #include "support/settings.h"
+
+/* The argument of the check options of one table. Either field can be NULL. */
+typedef struct Watch
+{
+	RpRowTarget *target;
+	RpTableShape *shape;
+} Watch;
 
 void
 rp_row_check(RpRowTarget *target, TupleTableSlot *row)
@@ -50,17 +58,34 @@ rp_stored_row_check(Relation rel, TupleTableSlot *row)
 	rp_row_check(&target, row);
 }
 
+/* Callback for rows that are routed. */
 static void
-before_insert(void *target, TupleTableSlot *row)
+routed_check(void *target, TupleTableSlot *row)
 {
 	rp_row_check(target, row);
 }
 
 static void
+before_insert(void *arg, TupleTableSlot *row)
+{
+	const Watch *watch = arg;
+
+	if (watch->target != NULL)
+		rp_row_check(watch->target, row);
+	if (watch->shape != NULL)
+		rp_shapes_before_insert(watch->shape);
+}
+
+static void
 before_update(void *arg, TupleTableSlot *row)
 {
-	RpRowTarget *target = arg;
+	const Watch *watch = arg;
+	RpRowTarget *target = watch->target;
 
+	if (watch->shape != NULL)
+		rp_shapes_before_update(watch->shape, row);
+	if (target == NULL)
+		return;
 	rp_row_check(target, row);
 	if (!OidIsValid(target->rel->rd_rel->reltoastrelid))
 		return;
@@ -81,23 +106,30 @@ target_make(EState *estate, const ResultRelInfo *table)
 	return target;
 }
 
-/* Check the rows that a statement stores in this table. */
+/* Watch the rows that a statement stores in this table. updating may be NULL. */
 static void
-table_watch(EState *estate, ResultRelInfo *table)
+table_watch(EState *estate, ResultRelInfo *table, RpUpdating *updating)
 {
 	Relation rel = table->ri_RelationDesc;
+	Watch watch = {0};
 
-	if (rel->rd_rel->relkind != RELKIND_RELATION || rp_check_options_exist(table) ||
-		(!OidIsValid(rel->rd_rel->reltoastrelid) && !rp_row_values_need_check(rel->rd_att)))
+	if (rel->rd_rel->relkind != RELKIND_RELATION || rp_check_options_exist(table))
 		return;
-	rp_check_options_add(estate, table, before_insert, before_update, target_make(estate, table));
+	if (OidIsValid(rel->rd_rel->reltoastrelid) || rp_row_values_need_check(rel->rd_att))
+		watch.target = target_make(estate, table);
+	watch.shape = rp_shapes_table(updating, table);
+	if (watch.target != NULL || watch.shape != NULL)
+		rp_check_options_add(estate, table, before_insert, before_update,
+							 memcpy(MemoryContextAlloc(estate->es_query_cxt, sizeof(watch)), &watch,
+									sizeof(watch)));
 }
 
 /* An INSERT is about to store a row in this partition. */
 static void
 partition_watch(ModifyTableState *modify, ResultRelInfo *partition)
 {
-	table_watch(modify->ps.state, partition);
+	if (RelationNeedsWAL(partition->ri_RelationDesc) && !rp_check_options_exist(partition))
+		table_watch(modify->ps.state, partition, rp_shapes_statement(modify));
 	if (((ModifyTable *) modify->ps.plan)->onConflictAction == ONCONFLICT_UPDATE)
 		rp_keyless_partition_override(modify->ps.state, partition->ri_RelationDesc);
 }
@@ -110,9 +142,9 @@ routed_rows_watch(const ModifyTableState *modify, ResultRelInfo *partition)
 	RpRowTarget *moved = target_make(estate, modify->rootResultRelInfo);
 
 	moved->columns = RelationGetDescr(partition->ri_RelationDesc);
-	rp_routing_watch_moves(estate, partition, before_insert, moved);
+	rp_routing_watch_moves(estate, partition, routed_check, moved);
 	if (modify->operation == CMD_MERGE)
-		rp_routing_watch_merge(estate, partition, before_insert,
+		rp_routing_watch_merge(estate, partition, routed_check,
 							   target_make(estate, modify->rootResultRelInfo));
 }
 
@@ -121,6 +153,7 @@ modify_prepare(ModifyTableState *modify)
 {
 	bool is_partitioned =
 		modify->rootResultRelInfo->ri_RelationDesc->rd_rel->relkind == RELKIND_PARTITIONED_TABLE;
+	RpUpdating *updating;
 
 	if (modify->operation == CMD_DELETE || rp_shared == NULL || rp_node_current() == NULL)
 		return;
@@ -128,11 +161,12 @@ modify_prepare(ModifyTableState *modify)
 		rp_speculation_expect();
 	if (modify->operation == CMD_INSERT && modify->mt_partition_tuple_routing != NULL)
 		rp_routing_watch_insert(modify, partition_watch);
+	updating = rp_shapes_statement(modify);
 	/* MERGE inserts there if the table has children */
-	table_watch(modify->ps.state, modify->rootResultRelInfo);
+	table_watch(modify->ps.state, modify->rootResultRelInfo, updating);
 	for (int i = 0; i < modify->mt_nrels; i++)
 	{
-		table_watch(modify->ps.state, &modify->resultRelInfo[i]);
+		table_watch(modify->ps.state, &modify->resultRelInfo[i], updating);
 		if (is_partitioned && modify->operation != CMD_INSERT)
 			routed_rows_watch(modify, &modify->resultRelInfo[i]);
 	}
@@ -145,6 +179,7 @@ rp_row_hook_started(QueryDesc *query, int eflags)
 
 	if ((eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0)
 		return;
+	rp_shapes_query_started(query);
 	/* the list has all others: those of WITH, and those that a rule adds */
 	if (IsA(query->planstate, ModifyTableState) &&
 		((ModifyTableState *) query->planstate)->canSetTag)

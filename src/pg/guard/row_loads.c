@@ -16,6 +16,7 @@
 #include "node/shmem.h"
 #include "node/workers/worker.h"
 #include "query/catalog.h"
+#include "schema/exemptions.h"
 #include "schema/send/publish.h"
 #include "server/copy_state.h"
 
@@ -41,6 +42,7 @@ rp_row_loads_utility(RpUtilityCall *call)
 								  NIL, COERCE_EXPLICIT_CALL, -1);
 		CopyStmt *copy;
 
+		rp_exemptions_statement();
 		call->planned = copyObject(call->planned);
 		copy = castNode(CopyStmt, call->planned->utilityStmt);
 		copy->whereClause = copy->whereClause == NULL

@@ -182,7 +182,7 @@ displaced_keep(const char *schema, const char *rows)
 							  SPI_OK_INSERT, &arg, 1);
 	ereport(WARNING, errcode(ERRCODE_WARNING),
 			errmsg("displaced rows are now in table %s.displaced", schema),
-			errdetail("Their own tables have other rows with the same unique values."),
+			errdetail("Other rows have their unique values, or their parents are missing."),
 			errhint("Insert those that you need with other values."));
 }
 

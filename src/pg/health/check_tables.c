@@ -9,6 +9,7 @@
 #include "utils/timestamp.h"
 
 #include "capture/unguarded.h"
+#include "conflict/history.h"
 #include "health/check_schemas.h"
 #include "health/checks.h"
 #include "node/lifecycle/blockers.h"
@@ -24,8 +25,6 @@
 #include "support/pinned_settings.h"
 #include "support/settings.h"
 
-/* Displaced rows are counted up to this number. */
-#define MAX_COUNTED "10000"
 /* Time for which a client holds the schema lock while it is idle, from which it is reported. */
 #define IDLE_WARNING_US (10 * USECS_PER_SEC)
 
@@ -299,8 +298,8 @@ rp_check_schema(RpHealthRun *run)
 }
 
 /*
- * Which foreign keys are known to be violated? Orphans that come from concurrent changes are known
- * only if fk_violations() has found them, because it has to read the tables.
+ * Which foreign keys have orphans in their tables, and so are not enforced? Apply finds these
+ * (apply/orphan_search.c), and so does fk_violations().
  */
 void
 rp_check_orphans(RpHealthRun *run)
@@ -340,36 +339,56 @@ rp_check_sequences(RpHealthRun *run)
 	rp_catalog_close(&catalog);
 }
 
-/* Are there rows that are not in their tables because of a unique key? */
-void
-rp_check_displaced(RpHealthRun *run)
-{
-	find_some(run, P2P_FOUND_DISPLACED,
-			  "SELECT count(*),"
-			  " coalesce(string_agg(DISTINCT relation::text, ', '), '')," HASH(
-				  "string_agg(DISTINCT relation::text, ',')")
-			  " FROM (SELECT relation FROM replp2p.displaced_rows LIMIT " MAX_COUNTED ") d");
-}
-
 /* Report the entries of the conflict history that wait for acknowledge_conflicts(). */
 static void
 unacknowledged_find(RpHealthRun *run)
 {
+	int64 lost_inserts = 0;
 	RpCatalog catalog;
 	uint64 n;
 
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run("SELECT count(*), CASE WHEN conflict_type <> 'replaced' THEN message"
-					   " ELSE '' END FROM replp2p.conflict_history WHERE unsent IS NOT NULL"
-					   " GROUP BY 2 ORDER BY 2",
+					   " ELSE '' END, conflict_type = 'insert_exists' FROM replp2p.conflict_history"
+					   " WHERE unsent IS NOT NULL GROUP BY 2, 3 ORDER BY 2, 3",
 					   SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
-		const char *table = TextDatumGetCString(rp_column(i, 2));
+		RpFacts facts = {.a = TextDatumGetCString(rp_column(i, 2)),
+						 .number1 = DatumGetInt64(rp_column(i, 1))};
 
-		rp_found(run, table[0] == '\0' ? P2P_FOUND_UNSENT : P2P_FOUND_LOST_ROWS,
-				 (RpFacts) {.a = table, .number1 = DatumGetInt64(rp_column(i, 1))});
+		if (DatumGetBool(rp_column(i, 3)))
+		{
+			rp_found(run, P2P_FOUND_LOST_INSERTS, facts);
+			lost_inserts += facts.number1;
+		}
+		else
+			rp_found(run, facts.a[0] == '\0' ? P2P_FOUND_UNSENT : P2P_FOUND_LOST_ROWS, facts);
 	}
+	rp_catalog_close(&catalog);
+	if (lost_inserts >= rp_lost_inserts_limit())
+		rp_found(run, P2P_FOUND_LOST_INSERTS_PRUNED,
+				 (RpFacts) {.number1 = rp_lost_inserts_limit()});
+}
+
+/* Report the tables without a key in which an update has not found its row, and has added one. */
+static void
+doubled_rows_find(RpHealthRun *run)
+{
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run(
+		"SELECT count, relation::text FROM replp2p.get_stat_conflicts()"
+		" WHERE conflict_type = 'update_missing' AND NOT EXISTS (SELECT FROM pg_index"
+		" WHERE indrelid = relation AND (indisprimary OR indisreplident))"
+		" AND relation IN (SELECT oid FROM pg_class) ORDER BY 2",
+		SPI_OK_SELECT, NULL, 0);
+	for (uint64 i = 0; i < n; i++)
+		rp_found(run, P2P_FOUND_DOUBLED_ROWS,
+				 (RpFacts) {.a = TextDatumGetCString(rp_column(i, 2)),
+							.number1 = DatumGetInt64(rp_column(i, 1))});
 	rp_catalog_close(&catalog);
 }
 
@@ -380,6 +399,7 @@ rp_check_conflicts(RpHealthRun *run)
 	int64 conflicts = run->view->health.conflicts;
 
 	unacknowledged_find(run);
+	doubled_rows_find(run);
 	if (rp_conflict_warning > 0 && conflicts > rp_conflict_warning)
 		rp_found(run, P2P_FOUND_CONFLICTS,
 				 (RpFacts) {.number1 = conflicts, .number2 = rp_conflict_warning});
@@ -389,7 +409,7 @@ rp_check_conflicts(RpHealthRun *run)
 void
 rp_check_skipped(RpHealthRun *run)
 {
-	int64 skipped = rp_conflicts_total(run->node, true);
+	int64 skipped = rp_conflicts_skipped(run->node);
 
 	if (skipped > 0)
 		rp_found(run, P2P_FOUND_SKIPPED, (RpFacts) {.number1 = skipped});

@@ -57,7 +57,7 @@ const RpCheck rp_checks[] = {
 	{"locks", rp_check_locks, "no advisory lock is known to have holders on two nodes"},
 	{"schema", rp_check_schema, "all schema changes are applied"},
 	{"sequences", rp_check_sequences, "the nodes generate different values, and enough are left"},
-	{"displaced_rows", rp_check_displaced, "no row is kept out of its table"},
+	{"displaced_rows", rp_check_displaced, "no lost work is kept out of its table"},
 	{"orphans", rp_check_orphans, "no foreign key is known to be violated"},
 	{"conflicts", rp_check_conflicts, "no more conflicts than replp2p.conflict_warning"},
 	{"skipped_changes", rp_check_skipped, "no change was skipped"},

@@ -191,7 +191,7 @@ void rp_check_orphans(RpHealthRun *run);
 /* Report the sequences that can cause conflicts, or will run out of values. */
 void rp_check_sequences(RpHealthRun *run);
 
-/* Report displaced rows, which a unique key keeps out of their tables. */
+/* Report displaced rows, if they are lost work. */
 void rp_check_displaced(RpHealthRun *run);
 
 /* Check whether there are more conflicts than replp2p.conflict_warning allows. */

@@ -78,13 +78,31 @@ static const RpKind kinds[] = {
 		 "writes it again, on all nodes. Then call replp2p.acknowledge_conflicts()."},
 	[P2P_FOUND_LOST_ROWS] =
 		{"conflicts", WARN,
-		 "writes of table {plain a} that were lost to a DROP or TRUNCATE which had not seen them: "
-		 "{1}",
+		 "writes of table {plain a} that were lost to a DROP or TRUNCATE which had not seen them, "
+		 "or to a new constraint: {1}",
 		 "As a superuser, see lost_row in replp2p.conflicts there, where message is that name. To "
 		 "get the "
 		 "rows back, call replp2p.revert_conflict() for them in the order of id, on one node only, "
 		 "or insert them where they belong now. To end this warning, call "
 		 "replp2p.acknowledge_conflicts() on each node that has it."},
+	[P2P_FOUND_LOST_INSERTS] =
+		{"conflicts", WARN,
+		 "confirmed inserts into table {plain a} that another row with the same key has replaced: "
+		 "{1}",
+		 "See lost_row in replp2p.conflicts there, where message is that name. Insert these rows "
+		 "again with other keys, and take keys from a sequence. To end this warning, call "
+		 "replp2p.acknowledge_conflicts() on each node that has it."},
+	[P2P_FOUND_LOST_INSERTS_PRUNED] =
+		{"conflicts", WARN, "the history keeps only the latest {1} of the replaced inserts",
+		 "Raise replp2p.conflict_history_rows, or deal with them and call "
+		 "replp2p.acknowledge_conflicts()."},
+	[P2P_FOUND_DOUBLED_ROWS] =
+		{"conflicts", WARN,
+		 "updates of table {plain a} that have added a row, because it has no key and another node "
+		 "has changed the same row: {1}",
+		 "See remote_row in replp2p.conflicts there, where conflict_type is 'update_missing'. "
+		 "Delete the rows that are too many. Then add a primary key, or call replp2p.stat_reset() "
+		 "on each node that has this warning."},
 	[P2P_FOUND_REJOINS] =
 		{"ready", WARN,
 		 "this node has lost its state, and joins its group again when that is safe{more}",
@@ -524,19 +542,42 @@ static const RpKind kinds[] = {
 		 "pg_reload_conf()."},
 
 	[P2P_FOUND_DISPLACED] =
-		{"displaced_rows", WARN,
-		 "rows that are kept out of their tables, because another row has the same unique value: "
+		{"displaced_rows", WARN, "rows that are kept out of their tables: {1}{more}",
+		 "See replp2p.lost_work for their causes and the ways out, or replp2p.displaced for the "
+		 "rows.",
+		 true},
+	[P2P_FOUND_LOST_WORK] =
+		{"displaced_rows", WARN, "confirmed rows that a conflict keeps out of table {plain a}: {1}",
+		 "See replp2p.lost_work. For each cause, it has the commands that restore the rows, move "
+		 "them to another parent, or discard them.",
+		 true},
+	[P2P_FOUND_HIDDEN_BY_VALUE] =
+		{"displaced_rows", CRITICAL,
+		 "older rows that are hidden, because a row of table {plain a} has lost a unique value: "
 		 "{1}{more}",
-		 "Look at them in replp2p.displaced. Give one of the two rows another value, and both are "
-		 "in the table.",
+		 "To bring them back, give that row another value, on any node that accepts writes: "
+		 "SELECT replp2p.restore_lost_work({2}, jsonb_build_object({'b'}, 'new value'));",
 		 true},
+	[P2P_FOUND_HIDDEN_BY_DELETE] =
+		{"displaced_rows", CRITICAL,
+		 "older rows that are hidden, because a row of table {plain a} was deleted: {1}{more}",
+		 "To bring them back, restore that row on node {b}: SELECT replp2p.restore_lost_work({2});",
+		 true},
+	[P2P_FOUND_PARENTS_PRUNED] =
+		{"displaced_rows", WARN, "the history keeps only the latest {1} of the deleted parents",
+		 "The others cannot be restored from it. Raise replp2p.conflict_history_rows, or deal with "
+		 "the rows in replp2p.lost_work."},
 	[P2P_FOUND_ORPHANS] =
-		{"orphans", WARN, "foreign keys whose rows reference rows that do not exist: {1}{more}",
-		 "List the rows by replp2p.fk_violations(), and correct them on one node. "
-		 "Then call it again: this finding disappears when a call on the node that has it finds "
-		 "none.",
+		{"orphans", WARN,
+		 "foreign keys that are not enforced, because their tables have rows that reference "
+		 "nothing: {1}{more}",
+		 "These rows were written without the check, by a subscription or a feed, or before "
+		 "release 0.3.0; or a table has no key. List them by replp2p.fk_violations(), and correct "
+		 "them on one node. This finding then disappears automatically. For a table without a "
+		 "key, call that function again on the node that has the finding.",
 		 true},
-	[P2P_FOUND_CONFLICTS] = {"conflicts", WARN, "conflicts within the last hour: {1}",
+	[P2P_FOUND_CONFLICTS] = {"conflicts", WARN,
+							 "writes that have lost a conflict within the last hour: {1}",
 							 "See replp2p.stat_conflicts: several nodes write the same rows. "
 							 "replp2p.conflict_warning sets the limit, which is {2}.",
 							 true},
@@ -731,8 +772,8 @@ field_text(const char *field, const P2pFinding *finding, const char *more)
 
 	if (strcmp(field, "a") == 0 || strcmp(field, "b") == 0)
 		return rp_name_quoted(name);
-	if (strcmp(field, "'a'") == 0)
-		return quote_literal_cstr(name_clean(finding->names[0]));
+	if (strcmp(field, "'a'") == 0 || strcmp(field, "'b'") == 0)
+		return quote_literal_cstr(name_clean(finding->names[field[1] == 'b']));
 	if (strcmp(field, "1") == 0 || strcmp(field, "2") == 0)
 		return psprintf(INT64_FORMAT, number);
 	if (strcmp(field, "since") == 0)

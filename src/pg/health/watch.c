@@ -107,15 +107,13 @@ commits_note(Watch *watch)
 		watch->commits[watch->ncommits++] = (WaitingCommit) {last, rp_monotonic_us()};
 }
 
-/* Return the number of conflicts within about the last hour. */
+/* Return the number of writes that have lost a conflict within about the last hour. */
 static int64
 conflicts_count(Watch *watch)
 {
-	int64 total = rp_conflicts_total(watch->node, false);
+	int64 total = rp_conflict_losses(watch->node);
 	int64 now_us = rp_monotonic_us();
 
-	if (total < 0)
-		return 0;
 	/* stat_reset() was called */
 	if (watch->ntotals > 0 && total < watch->totals[0])
 		watch->ntotals = 0;

@@ -281,7 +281,7 @@ rp_setup_insert(const RpNewNode *node)
 		"doubted_tables",   "owed_values",         "turns",
 		"skipped_commands", "forgotten_seqs",      "sent_mark",
 		"included_tables",  "closed_tables",       "led_sequences",
-		"sequence_reports"};
+		"sequence_reports", "void_steps",          "exemptions"};
 	bool is_rejoining = rp_catalog_has_row("rejoining");
 	RpCatalog catalog;
 
@@ -302,7 +302,10 @@ rp_setup_insert(const RpNewNode *node)
 		rp_catalog_run("DELETE FROM replp2p.awaited_members", SPI_OK_DELETE, NULL, 0);
 	rp_applied_vector_clear();
 	for (size_t i = 0; i < lengthof(former); i++)
-		rp_catalog_run(psprintf("DELETE FROM replp2p.%s", former[i]), SPI_OK_DELETE, NULL, 0);
+	{
+		if (OidIsValid(rp_catalog_table(former[i]))) /* the extension may not be updated yet */
+			rp_catalog_run(psprintf("DELETE FROM replp2p.%s", former[i]), SPI_OK_DELETE, NULL, 0);
+	}
 	rp_catalog_run("DELETE FROM replp2p.conflict_history WHERE conflict_type <> 'replaced'"
 				   " AND unsent IS NULL",
 				   SPI_OK_DELETE, NULL, 0);

@@ -34,9 +34,9 @@
  * Nothing is dropped while a change of conflict handlers may be unsettled (conflict/handlers.h).
  *
  * The handler by_column needs a version until all that have not seen it are stable, too
- * (core/p2p_columns.h). When it becomes stable, these are all applied here. So while a table may
- * have this handler, a stable vector is published only when the applied vector of its time is
- * stable. Under load that takes one more round of acks.
+ * (core/p2p_columns.h). When it becomes stable, these are all applied here. by_statement needs it
+ * until the same holds for them (core/p2p_statements.h). So a stable vector is delayed twice: until
+ * the applied vector of its time is stable. Under load, each delay takes one more round of acks.
  *
  *	  stable_seq -> segments of change logs, of all origins and former members
  *				 -> files of the version index
@@ -56,10 +56,12 @@
 #include "node/subjects/copying.h"
 #include "node/subjects/repair_state.h"
 #include "support/monotonic.h"
+#include "support/settings.h"
 #include "versions/xid_versions.h"
 
 #include "p2p_stability.h"
 
+#define DELAYS 2
 #define TRIM_INTERVAL_US 5000000
 /* Trim earlier if this many more transactions of one origin have become stable. */
 #define TRIM_TRANSACTIONS 100000
@@ -72,8 +74,8 @@ struct RpStability
 	RpNode *node;
 	P2pAck *acks[RP_MAX_MEMBERS];       /* by slot; allocated for the first ack */
 	uint64 trimmed_seq[RP_MAX_MEMBERS]; /* seq up to which its log was last trimmed */
-	P2pVector delayed;                  /* a stable vector that waits to be published */
-	P2pVector delayed_until;            /* the applied vector of that time */
+	P2pVector delayed[DELAYS];          /* stable vectors that wait to be published, oldest first */
+	P2pVector delayed_until;            /* the applied vector at the time of the last one */
 	int64 trim_due_us;
 	int64 expire_due_us;
 };
@@ -150,7 +152,7 @@ rp_stability_step(RpStability *stability)
 
 	if (!stable_vector(stability, &durable, &stable))
 		return;
-	if (pg_atomic_read_u32(&node->lacks_by_column) != 0 || p2p_vector_covers(&stable, &durable))
+	if (rp_undelayed_stability || p2p_vector_covers(&stable, &durable))
 		publish_stable(node, &stable);
 	else
 		publish_delayed(stability, &durable, &stable);
@@ -188,15 +190,16 @@ stable_vector(RpStability *stability, const P2pVector *durable, P2pVector *stabl
 	return true;
 }
 
-/* Publish the vector that waits if its time has come, and let `stable` wait in its place. */
+/* Publish the oldest vector that waits if its time has come, and let `stable` wait. */
 static void
 publish_delayed(RpStability *stability, const P2pVector *durable, const P2pVector *stable)
 {
 	p2p_vector_meet(&stability->delayed_until, durable); /* without members that were released */
 	if (!p2p_vector_covers(stable, &stability->delayed_until))
 		return;
-	publish_stable(stability->node, &stability->delayed);
-	stability->delayed = *stable;
+	publish_stable(stability->node, &stability->delayed[0]);
+	memmove(&stability->delayed[0], &stability->delayed[1], sizeof(P2pVector) * (DELAYS - 1));
+	stability->delayed[DELAYS - 1] = *stable;
 	stability->delayed_until = *durable;
 }
 

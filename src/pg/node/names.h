@@ -56,8 +56,8 @@ void rp_slot_name(Oid dboid, char *name, size_t size);
 
 /*
  * The sessions of peers and of our pg_dump override what is stored for their database or role.
- * Every version of the server must know these options, so exchange/exchange.c turns
- * transaction_timeout off itself.
+ * Every version of the server must know these options, so hooks.c turns transaction_timeout off for
+ * a session that has them.
  */
 #define RP_SESSION_OPTIONS \
 	"-c search_path=pg_catalog,pg_temp -c role=none -c statement_timeout=0 -c lock_timeout=0" \

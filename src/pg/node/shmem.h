@@ -211,6 +211,8 @@ typedef struct RpNode
 	struct RpRepair *repair;                  /* repair_state.h */
 	struct RpConflictCounts *conflict_counts; /* conflict_counts.h */
 	struct RpNodeStats *stats;                /* stats.h */
+	struct RpRemovals *removals;              /* versions/removals.h */
+	struct RpExemptions *exemptions;          /* schema/exemptions.h */
 	struct RpDeletes *deletes;                /* wal/local_deletes.h */
 	struct RpClones *clones;                  /* membership/clones.h */
 	struct RpVerifications *verifications;    /* compare/verify_progress.h */
@@ -260,8 +262,6 @@ typedef struct RpNode
 	 */
 	pg_atomic_uint64 handler_changes;
 	pg_atomic_uint64 handlers_settled;
-	/* 1 = apply has found that no table has the handler by_column: membership/stability.c */
-	pg_atomic_uint32 lacks_by_column;
 
 	/*
 	 * The next fields decide whether clients may write. Each writing statement reads them without a

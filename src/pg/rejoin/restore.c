@@ -39,6 +39,7 @@
 #include "node/status/faults.h"
 #include "query/catalog.h"
 #include "rejoin/restore.h"
+#include "schema/exemptions.h"
 #include "sequences/numbers.h"
 #include "support/random.h"
 
@@ -112,6 +113,7 @@ rp_restore_create(const char *name, const char *dsn)
 	strlcpy(row.dsn, dsn, sizeof(row.dsn));
 	memcpy(row.public_key, me->public_key, sizeof(row.public_key));
 	rp_membership_add(NULL, me, &row);
+	rp_exemptions_begin();
 	if (rp_catalog_has_row("leader_mode"))
 		rp_terms_begin(MyDatabaseId, &me->self);
 

@@ -4,6 +4,7 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_type.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
@@ -52,6 +53,18 @@ rp_index_equality(Relation index, int column)
 			errhint(
 				"Add one to its operator class, or use another index as the replica identity."));
 	return equal;
+}
+
+bool
+rp_equality_hashes(Oid equal, RegProcedure *left, RegProcedure *right)
+{
+	Oid type;
+	Oid other;
+
+	op_input_types(equal, &type, &other);
+	/* the elements of a container may have no hash function */
+	return type != RECORDOID && (!IsPolymorphicType(type) || type == ANYENUMOID) &&
+		   get_op_hash_functions(equal, left, right);
 }
 
 void

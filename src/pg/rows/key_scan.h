@@ -34,6 +34,11 @@ void rp_key_scan_restart(IndexScanDesc scan, RpTableKey *key, const Datum *value
 
 /* Return the equality operator of a column (from 0) of a B-tree index. ERROR if it has none. */
 Oid rp_index_equality(Relation index, int column);
+/*
+ * Set the hash functions for the operands of an equality operator. Return false if equal values can
+ * have different hashes, or none.
+ */
+bool rp_equality_hashes(Oid equal, RegProcedure *left, RegProcedure *right);
 /* Make *key search for `value` in a column (from 0) of a B-tree index. */
 void rp_scan_key_equal(ScanKey key, Relation index, int column, Datum value);
 

@@ -162,6 +162,8 @@ map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 
 		column->attno = -1;
 		map->key_was_sent |= (map->remote.columns[i].flags & P2P_COLUMN_KEY) != 0;
+		map->by_statement |= (map->remote.columns[i].flags & P2P_COLUMN_BY_STATEMENT) != 0;
+		map->is_voidable |= (map->remote.columns[i].flags & P2P_COLUMN_VOIDABLE) != 0;
 		map->has_dropped |= name[0] == '\0';
 		if (name[0] == '\0')
 			continue;
@@ -241,6 +243,7 @@ map_fills(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 		AttrNumber attnum = get_attnum(RelationGetRelid(rel), fill->column);
 		int at = map->nfills;
 
+		map->lacks_added |= fill->follows;
 		if (attnum <= 0 || TupleDescAttr(RelationGetDescr(rel), attnum - 1)->attgenerated ||
 			(fill->follows && map->key_was_sent))
 			continue;

@@ -18,6 +18,7 @@
 #include "utils/snapshot.h"
 #include "utils/typcache.h"
 
+#include "node/slot_version.h"
 #include "rows/relation_map.h"
 
 /* A 128-bit hash of a table and the values of a key (key_hash.c). */
@@ -62,8 +63,12 @@ typedef struct RpOpenRelation
 	TupleTableSlot *base; /* virtual scratch slot for conflict/tracked.c */
 	/* position of the key's index among the indexes of result; -1 if there is none */
 	int key_index;
-	bool key_alone;  /* the key's index is the table's only unique index */
-	bool never_wait; /* raise an ERROR instead of waiting for a client */
+	bool key_alone;       /* the key's index is the table's only unique index */
+	RpSlotVersion winner; /* of `incoming`, if that was merged before; else zeros */
+	/* while `store` is written just as this transaction has sent it; otherwise NULL */
+	const struct RpApplyTransaction *sent_by;
+	bool has_mixed_row; /* the current change has made a row that no client has written */
+	bool never_wait;    /* raise an ERROR instead of waiting for a client */
 	/* the table has triggers that fire for the rows that apply writes (triggers.h) */
 	bool has_triggers;
 	bool is_repacked; /* pg_repack is copying the table, and must see each write */

@@ -93,8 +93,11 @@ typedef struct RpRelationMap
 	int natts;
 	RpColumnMap *columns;       /* one element for each column of remote */
 	bool converts;              /* at least one column had another type, and needs a conversion */
+	bool lacks_added;           /* the origin will send the values of a later column (RpFill) */
 	bool has_dropped;           /* at least one column has been dropped since */
 	bool has_key;               /* rows are identified by a key; if false, by all their values */
+	bool by_statement;          /* the origin has sent P2P_COLUMN_BY_STATEMENT */
+	bool is_voidable;           /* the origin has sent P2P_COLUMN_VOIDABLE */
 	bool key_was_sent;          /* the table had a key on the origin */
 	struct RpRowHasher *hasher; /* cache for rp_row_values_hash(); NULL until it is needed */
 	Oid key_index;              /* the local unique index on the key's columns */
@@ -123,11 +126,6 @@ typedef struct RpRelationMap
 	bool *fill_nulls;
 	/* conversion of each filled column, or NULL; one with USING computes the value for each row */
 	struct RpConversion **fill_conversions;
-	/*
-	 * Number of further inserts that must look for an existing row first, because a recent insert
-	 * has found its key in use (apply/write/key.c).
-	 */
-	int insert_lookups;
 	struct RpOpenRelation *kept; /* executor state that the next transaction can reuse, or NULL */
 } RpRelationMap;
 

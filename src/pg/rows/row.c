@@ -28,6 +28,7 @@
 #include "catalog/pg_am.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "server/hidden_delete.h"
 #include "storage/lmgr.h"
 #include "storage/procarray.h"
 #include "utils/datum.h"
@@ -38,13 +39,11 @@
 
 #include "rows/deferred.h"
 #include "rows/generated.h"
+#include "rows/key_notes.h"
 #include "rows/row.h"
 #include "rows/triggers.h"
 #include "server/compat_indexes.h"
 #include "server/compat_tables.h"
-
-/* After an insert has met a row, this many further inserts into the table look for a row first. */
-#define LOOKUPS_AFTER_CLASH 10000
 
 /*
  * The column in which a NULL was refused last; InvalidOid: rp_row_null_refused() has reported it.
@@ -55,9 +54,8 @@ static AttrNumber refused_column;
 static bool index_look(RpOpenRelation *open, TupleTableSlot *key, Snapshot snapshot,
 					   TupleTableSlot *out);
 static void nulls_check(RpOpenRelation *open);
-static void store_complete(RpOpenRelation *open, CmdType command);
 static bool row_was_locked(TupleTableSlot *row);
-static void row_written(RpOpenRelation *open, ItemPointer old, ItemPointer new);
+static void row_written(RpOpenRelation *open, TupleTableSlot *old, TupleTableSlot *new);
 static void row_remove(RpOpenRelation *open, TupleTableSlot *row);
 
 /*
@@ -311,9 +309,8 @@ rp_row_null_refused(int sqlerrcode, Oid *relation, AttrNumber *column)
 	return sqlerrcode == ERRCODE_NOT_NULL_VIOLATION && OidIsValid(*relation);
 }
 
-/* Compute the generated columns of `store`, and check it. */
-static void
-store_complete(RpOpenRelation *open, CmdType command)
+void
+rp_row_complete(RpOpenRelation *open, CmdType command)
 {
 	TupleConstr *constraints = RelationGetDescr(open->rel)->constr;
 
@@ -334,7 +331,7 @@ rp_row_insert(RpOpenRelation *open)
 	uint32 token;
 	CommandId cid = GetCurrentCommandId(true);
 
-	store_complete(open, CMD_INSERT);
+	rp_row_complete(open, CMD_INSERT);
 	open->estate->es_output_cid = cid;
 	open->store->tts_tableOid = RelationGetRelid(open->rel);
 	token = SpeculativeInsertionLockAcquire(GetCurrentTransactionId());
@@ -346,24 +343,28 @@ rp_row_insert(RpOpenRelation *open)
 	if (clash)
 		return false;
 	rp_deferred_note(open, unchecked);
-	row_written(open, NULL, &open->store->tts_tid);
+	row_written(open, NULL, open->store);
 	return true;
 }
 
-/* Have the triggers of the table fire for a row, if there are any. */
+/* Have the foreign keys of the table checked for a row, and its triggers fired. */
 static void
-row_written(RpOpenRelation *open, ItemPointer old, ItemPointer new)
+row_written(RpOpenRelation *open, TupleTableSlot *old, TupleTableSlot *new)
 {
+	ItemPointer from = old != NULL ? &old->tts_tid : NULL;
+	ItemPointer to = new != NULL ? &new->tts_tid : NULL;
+
+	rp_key_notes_add(open, old, new);
 	if (open->has_triggers)
-		rp_trigger_note(open->rel, open->map->role, old, new);
+		rp_trigger_note(open->rel, open->map->role, from, to);
 	if (open->is_repacked)
-		rp_trigger_note_repacked(open->rel, open->map->role, old, new);
+		rp_trigger_note_repacked(open->rel, open->map->role, from, to);
 }
 
 /*
  * Insert `store` into a table whose only unique index is the key's, where a row with this key is
  * unlikely. The insert is not speculative, which saves a lock and a WAL record. If there is a live
- * row with this key, our row is removed again and this returns false.
+ * row with this key, this returns false, and the caller must not commit.
  *
  * This cannot deadlock with the transaction that holds the key: its index entry was there before
  * ours, so it has not seen our row and does not wait for us.
@@ -380,20 +381,8 @@ rp_row_insert_new(RpOpenRelation *open)
 	table_tuple_insert(open->rel, open->store, open->estate->es_output_cid, 0, NULL);
 	(void) rp_index_tuples_insert(open->result, open->store, open->estate, false, true, &clash,
 								  open->arbiters, 0);
-	if (!clash)
-		return true;
-	rp_row_note_clash(open);
-	CommandCounterIncrement();
-	row_remove(open, open->store);
-	CommandCounterIncrement();
-	return false;
-}
-
-/* Note that an insert has met a row, so that the next inserts look for a row first. */
-void
-rp_row_note_clash(RpOpenRelation *open)
-{
-	open->map->insert_lookups = LOOKUPS_AFTER_CLASH;
+	row_written(open, NULL, open->store);
+	return !clash;
 }
 
 /*
@@ -402,7 +391,7 @@ rp_row_note_clash(RpOpenRelation *open)
  *
  * This inserts a row that contains only the key, with an entry only in the key's index, and removes
  * it again. A transaction that inserts the same key finds that row in progress and waits for us.
- * The row may violate NOT NULL, because no scan ever returns it.
+ * The row may violate NOT NULL, because neither a scan nor logical decoding ever returns it.
  */
 bool
 rp_row_reserve_key(RpOpenRelation *open, TupleTableSlot *key)
@@ -411,7 +400,6 @@ rp_row_reserve_key(RpOpenRelation *open, TupleTableSlot *key)
 	ResultRelInfo only_key = *open->result;
 	TupleTableSlot *store = open->store;
 	bool clash = false;
-	uint32 token;
 	CommandId cid = GetCurrentCommandId(true);
 
 	for (int i = 0; i < open->result->ri_NumIndices; i++)
@@ -432,18 +420,14 @@ rp_row_reserve_key(RpOpenRelation *open, TupleTableSlot *key)
 	ExecStoreVirtualTuple(store);
 	store->tts_tableOid = RelationGetRelid(open->rel);
 	open->estate->es_output_cid = cid;
-	token = SpeculativeInsertionLockAcquire(GetCurrentTransactionId());
-	table_tuple_insert_speculative(open->rel, store, cid, 0, NULL, token);
+	table_tuple_insert(open->rel, store, cid, TABLE_INSERT_NO_LOGICAL, NULL);
 	(void) rp_index_tuples_insert(&only_key, store, open->estate, false, true, &clash,
 								  list_make1_oid(map->key_index), 0);
-	table_tuple_complete_speculative(open->rel, store, token, !clash);
-	SpeculativeInsertionLockRelease(GetCurrentTransactionId());
-	if (clash)
-		return false;
 	CommandCounterIncrement();
-	row_remove(open, store);
+	if (!rp_hidden_delete(open->rel, &store->tts_tid))
+		row_remove(open, store);
 	CommandCounterIncrement();
-	return true;
+	return !clash;
 }
 
 /* Insert `store` into a table without a key. */
@@ -451,14 +435,14 @@ void
 rp_row_insert_keyless(RpOpenRelation *open)
 {
 	Assert(open->arbiters == NIL);
-	store_complete(open, CMD_INSERT);
+	rp_row_complete(open, CMD_INSERT);
 	open->estate->es_output_cid = GetCurrentCommandId(true);
 	open->store->tts_tableOid = RelationGetRelid(open->rel);
 	table_tuple_insert(open->rel, open->store, open->estate->es_output_cid, 0, NULL);
 	if (open->result->ri_NumIndices > 0)
 		rp_deferred_note(open, rp_index_tuples_insert(open->result, open->store, open->estate,
 													  false, false, NULL, NIL, 0));
-	row_written(open, NULL, &open->store->tts_tid);
+	row_written(open, NULL, open->store);
 }
 
 /*
@@ -481,7 +465,7 @@ rp_row_update(RpOpenRelation *open, bool locked)
 	/* the update would wait for that lock */
 	if (!locked && row_was_locked(open->local))
 		return RP_UPDATE_AGAIN;
-	store_complete(open, CMD_UPDATE);
+	rp_row_complete(open, CMD_UPDATE);
 	open->estate->es_output_cid = cid;
 	open->store->tts_tableOid = RelationGetRelid(open->rel);
 	result = rp_tuple_update(open->rel, &open->local->tts_tid, open->store, cid,
@@ -502,7 +486,7 @@ rp_row_update(RpOpenRelation *open, bool locked)
 																		  &clash, open->arbiters,
 																		  update_indexes),
 												   open->arbiters));
-	row_written(open, &open->local->tts_tid, &open->store->tts_tid);
+	row_written(open, open->local, open->store);
 	return clash ? RP_UPDATED_CLASHING : RP_UPDATED;
 }
 
@@ -531,7 +515,7 @@ rp_row_delete_unlocked(RpOpenRelation *open)
 	if (rp_tuple_delete(open->rel, &open->local->tts_tid, GetCurrentCommandId(true),
 						GetActiveSnapshot(), false, &failure) != TM_Ok)
 		return false;
-	row_written(open, &open->local->tts_tid, NULL);
+	row_written(open, open->local, NULL);
 	return true;
 }
 
@@ -540,7 +524,7 @@ void
 rp_row_delete(RpOpenRelation *open, TupleTableSlot *row)
 {
 	row_remove(open, row);
-	row_written(open, &row->tts_tid, NULL);
+	row_written(open, row, NULL);
 }
 
 /* Delete a row that was never meant to be visible. No triggers fire. */

@@ -55,8 +55,8 @@ bool rp_row_reserve_key(RpOpenRelation *open, TupleTableSlot *key);
 void rp_row_insert_keyless(RpOpenRelation *open);
 /*
  * Insert open->store, more cheaply than rp_row_insert() if its key is not in use. The key's index
- * must be the table's only unique index. If a row with the key exists, insert nothing, call
- * rp_row_note_clash(), and return false.
+ * must be the table's only unique index. If a row with the key exists, return false. The
+ * transaction must then not commit.
  */
 bool rp_row_insert_new(RpOpenRelation *open);
 /*
@@ -71,11 +71,8 @@ void rp_row_validate(RpOpenRelation *open);
  * any table.
  */
 bool rp_row_null_refused(int sqlerrcode, Oid *relation, AttrNumber *column);
-/*
- * Make the next inserts into the table look for an existing row first. Call after an insert has
- * found its key in use.
- */
-void rp_row_note_clash(RpOpenRelation *open);
+/* Compute the generated columns of open->store, and check it. Each write does this itself. */
+void rp_row_complete(RpOpenRelation *open, CmdType command);
 
 /* The result of rp_row_update(). */
 typedef enum RpUpdated

@@ -125,16 +125,30 @@ image_exact(const RpImageColumn *columns, int ncolumns)
 		construct_md_array(texts, nulls, 2, dims, bounds, TEXTOID, -1, false, TYPALIGN_INT));
 }
 
+static bool
+columns_fit(const RpImageColumn *columns, int ncolumns, Room room)
+{
+	for (int i = 0; i < ncolumns; i++)
+	{
+		if (!column_fits(&columns[i], &room))
+			return false;
+	}
+	return true;
+}
+
+bool
+rp_image_fits(const RpImageColumn *columns, int ncolumns)
+{
+	return columns_fit(columns, ncolumns, FULL_ROOM);
+}
+
 /* Create both forms of an image, unless the row is too large. */
 static void
 image_make(const RpImageColumn *columns, int ncolumns, Room room, RpRowImage *image)
 {
 	memset(image, 0, sizeof(*image));
-	for (int i = 0; i < ncolumns; i++)
-	{
-		if (!column_fits(&columns[i], &room))
-			return;
-	}
+	if (!columns_fit(columns, ncolumns, room))
+		return;
 	image->exact = image_exact(columns, ncolumns);
 	image->json = json_build(columns, ncolumns);
 	image->present = true;

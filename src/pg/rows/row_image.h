@@ -58,6 +58,8 @@ int rp_image_generated(TupleDesc desc, TupleTableSlot *slot, RpImageColumn *out)
  * which may be user-defined. So the caller must have switched to the role that may run that code.
  */
 void rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image);
+/* Return whether rp_image_make() would make an image. This can run output functions, too. */
+bool rp_image_fits(const RpImageColumn *columns, int ncolumns);
 /*
  * Like rp_image_make(), for a row that is nowhere else. It may be four times as large. Beyond
  * that, the image has no exact form, and is that of rp_image_json().

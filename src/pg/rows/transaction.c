@@ -97,3 +97,11 @@ rp_apply_require_alone(const RpApplyTransaction *txn)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("transaction must be complete and applied alone"));
 }
+
+void
+rp_apply_undo_write(RpApplyTransaction *txn)
+{
+	txn->met_conflict = true;
+	ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			errmsg_internal("a row that was written has met a conflict"));
+}

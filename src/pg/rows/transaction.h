@@ -25,7 +25,8 @@ typedef struct RpApplyTransaction
 	uint32 item;      /* number of the current change in the transaction, from 1 */
 	uint32 step;      /* position of the current operation in the transaction (versions/step.h) */
 	bool second_half; /* an update has changed the key, and apply is now inserting the new key */
-	List *opened;     /* the tables that are open (RpOpenRelation *) */
+	P2pInsertKind insert_kind;    /* of the current change: see p2p_body.h */
+	List *opened;                 /* the tables that are open (RpOpenRelation *) */
 	MemoryContext change_context; /* reset after each change */
 	uint64 changes;
 	uint64 conflicts;
@@ -36,9 +37,14 @@ typedef struct RpApplyTransaction
 	bool is_migration; /* the transaction has applied a schema change */
 	List *revalued; /* OIDs of the tables in which the transaction has set values of a new column */
 	bool complete;  /* all changes are applied, so deferrable constraints are checked, too */
-	bool notes_new_keys; /* inserts need not wait for local deletes (versions/new_keys.h) */
-	bool met_delete;     /* that was wrong, so the attempt fails */
-	uint32 streak;       /* number of consecutive inserts into the table streak_of */
+	/*
+	 * A row is written without a lookup, and the indexes or versions/new_keys.h report a conflict.
+	 * The attempt then fails with met_conflict, so that no subscriber gets that row.
+	 */
+	bool writes_first;
+	bool stores_runs; /* the same for many inserts at once (apply/write/run.h) */
+	bool met_conflict;
+	uint32 streak; /* number of consecutive inserts into the table streak_of */
 	const RpOpenRelation *streak_of;
 	/*
 	 * Buffered inserts are being stored (apply/write/run.h), so an error is not caused by the last
@@ -93,5 +99,7 @@ void rp_apply_origin_forget(void);
  * that the abort of a subtransaction would not restore.
  */
 void rp_apply_require_alone(const RpApplyTransaction *txn);
+/* Raise an ERROR, because a row was written that must not be there. The retry looks first. */
+[[noreturn]] void rp_apply_undo_write(RpApplyTransaction *txn);
 
 #endif /* RP_ROWS_TRANSACTION_H */

@@ -7,7 +7,6 @@
 
 #include "postgres.h"
 
-#include "storage/proc.h"
 #include "utils/guc.h"
 #include "utils/guc_tables.h"
 
@@ -52,17 +51,12 @@ rp_setting_variable(const struct config_generic *setting)
 #define RP_PINNED_BY_VERSION
 #endif
 
-/*
- * Disable transaction_timeout for the current transaction and all later ones of this session. It is
- * not enough to stop the current timer: the setting starts one for each transaction, also for the
- * one that follows a commit inside a procedure.
- */
+/* Disable transaction_timeout for a session that is starting, as an option of its client would. */
 static inline void
 rp_transaction_timeout_disable(void)
 {
 #if PG_VERSION_NUM >= 170000
-	if (TransactionTimeout > 0)
-		SetConfigOption("transaction_timeout", "0", PGC_USERSET, PGC_S_SESSION);
+	SetConfigOption("transaction_timeout", "0", PGC_USERSET, PGC_S_CLIENT);
 #endif
 }
 

@@ -55,6 +55,7 @@
 #include "rejoin/automatic.h"
 #include "rejoin/rejoin.h"
 #include "rejoin/restore.h"
+#include "schema/exemptions.h"
 #include "schema/send/key_index.h"
 #include "schema/turn/turn_log.h"
 #include "sequences/numbers.h"
@@ -141,6 +142,7 @@ rp_create_group(PG_FUNCTION_ARGS)
 	rp_placements_forget();
 	rp_local_extensions_exclude();
 	rp_key_indexes_set();
+	rp_exemptions_begin();
 	if (rp_replicate_roles)
 		rp_roles_adopt_needed();
 

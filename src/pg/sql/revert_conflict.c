@@ -28,7 +28,7 @@
 #include "catalog/pg_attribute.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
-#include "commands/trigger.h"
+#include "conflict/history_table.h"
 #include "executor/spi.h"
 #include "fmgr.h"
 #include "miscadmin.h"
@@ -46,7 +46,10 @@
 #include "query/pinned_name.h"
 #include "rights/owner.h"
 #include "rows/key_scan.h"
+#include "rows/packed_rows.h"
 #include "rows/row_image.h"
+#include "sql/writer.h"
+#include "support/pinned_settings.h"
 #include "tables/replica_identity.h"
 #include "tables/replicated.h"
 #include "tables/tables.h"
@@ -89,8 +92,6 @@ typedef struct Write
 	char *nulls;
 } Write;
 
-static void owner_become(const Write *write, RpOwner *before);
-static void deferral_end(Relation rel);
 static void conflict_visible_required(int64 id);
 static bool is_unsent_counter(int64 id);
 static void loser_read(int64 id, Loser *loser);
@@ -120,7 +121,7 @@ rp_revert_conflict(PG_FUNCTION_ARGS)
 	conflict_visible_required(loser.id);
 	loser_read(loser.id, &loser);
 	write.rel = table_required(&loser);
-	owner_become(&write, &before);
+	rp_writer_become(write.rel, &before);
 	write_prepare(&write, &loser);
 
 	SPI_connect();
@@ -139,42 +140,6 @@ rp_revert_conflict(PG_FUNCTION_ARGS)
 	rp_owner_end(&before);
 	table_close(write.rel, NoLock);
 	PG_RETURN_VOID();
-}
-
-/*
- * Become the owner of the table, if the caller has the owner's rights. The owner's code finds its
- * objects by the caller's search_path, as in any other statement.
- */
-static void
-owner_become(const Write *write, RpOwner *before)
-{
-	Oid owner = write->rel->rd_rel->relowner;
-	char *search_path;
-
-	if (owner == GetUserId() || !has_privs_of_role(GetUserId(), owner))
-		return;
-	deferral_end(write->rel);
-	search_path = pstrdup(GetConfigOption("search_path", false, false));
-	rp_owner_begin(owner, before);
-	(void) set_config_option("search_path", search_path, PGC_USERSET, PGC_S_SESSION,
-							 GUC_ACTION_SAVE, true, 0, false);
-}
-
-/*
- * If the table has a deferrable trigger, run SET CONSTRAINTS ALL IMMEDIATE. The server refuses to
- * defer a trigger of the owner's statement, because it would fire with the rights of the caller.
- */
-static void
-deferral_end(Relation rel)
-{
-	for (int i = 0; rel->trigdesc != NULL && i < rel->trigdesc->numtriggers; i++)
-	{
-		if (rel->trigdesc->triggers[i].tgdeferrable)
-		{
-			AfterTriggerSetState(makeNode(ConstraintsSetStmt));
-			return;
-		}
-	}
 }
 
 /* ERROR unless the caller can see this conflict in the view replp2p.conflicts. */
@@ -219,6 +184,21 @@ is_unsent_counter(int64 id)
 			   SPI_OK_SELECT, &arg, 1) > 0;
 }
 
+/* Return the exact image of a packed row, or 0. */
+static Datum
+exact_unpack(Datum packed, RpPackedRow which)
+{
+	int level = rp_settings_pin_level();
+	RpRowImage image = {0};
+	int n;
+	const RpImageColumn *columns = rp_rows_unpack(DatumGetByteaPP(packed), which, &n);
+
+	if (columns != NULL)
+		rp_image_make(columns, n, &image);
+	AtEOXact_GUC(true, level);
+	return image.exact;
+}
+
 /* Read the loser, with the rights of the bootstrap superuser. Allocates in CurrentMemoryContext. */
 static void
 loser_read(int64 id, Loser *loser)
@@ -226,16 +206,18 @@ loser_read(int64 id, Loser *loser)
 	RpCatalog catalog;
 	RpArg args[] = {rp_arg_int8(id)};
 	MemoryContext memory = CurrentMemoryContext;
-	Datum found[5];
-	bool isnull[5];
+	Datum found[6];
+	bool isnull[6];
 
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run("SELECT CASE conflict_type WHEN '" RP_TABLE_DROPPED_TYPE "'"
-					   " THEN coalesce(to_regclass(message)::oid, 0) ELSE relation END,"
-					   " loser, CASE loser WHEN 'l' THEN local_side ELSE remote_side END,"
-					   " CASE loser WHEN 'l' THEN local_image ELSE remote_image END, key_image"
-					   " FROM replp2p.conflict_history WHERE id = $1",
-					   SPI_OK_SELECT, args, lengthof(args)) == 0)
+	if (rp_catalog_run(
+			psprintf("SELECT CASE conflict_type WHEN '" RP_TABLE_DROPPED_TYPE "'"
+					 " THEN coalesce(to_regclass(message)::oid, 0) ELSE relation END,"
+					 " loser, CASE loser WHEN 'l' THEN local_side ELSE remote_side END,"
+					 " CASE loser WHEN 'l' THEN local_image ELSE remote_image END, key_image, %s"
+					 " FROM replp2p.conflict_history WHERE id = $1",
+					 rp_history_packs_rows() ? "packed_rows" : "NULL"),
+			SPI_OK_SELECT, args, lengthof(args)) == 0)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
 				errmsg("conflict " INT64_FORMAT " has been removed from the history", id),
 				errhint("See replp2p.conflict_history_days and replp2p.conflict_history_rows."));
@@ -250,6 +232,13 @@ loser_read(int64 id, Loser *loser)
 	loser->relation = DatumGetObjectId(found[0]);
 	loser->is_delete = !isnull[2] && DatumGetChar(found[2]) == 'd';
 	MemoryContextSwitchTo(memory);
+	if (!isnull[5])
+	{
+		RpPackedRow lost = DatumGetChar(found[1]) == 'l' ? RP_PACKED_LOCAL : RP_PACKED_REMOTE;
+
+		isnull[3] = (found[3] = exact_unpack(found[5], lost)) == (Datum) 0;
+		isnull[4] = (found[4] = exact_unpack(found[5], RP_PACKED_KEY)) == (Datum) 0;
+	}
 	images_read(loser, found[3], isnull[3], found[4], isnull[4]);
 	rp_catalog_close(&catalog);
 }

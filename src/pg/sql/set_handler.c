@@ -60,7 +60,7 @@ rp_set_conflict_handler(PG_FUNCTION_ARGS)
 	if (!rp_handler_kind_by_name(handler, &kind))
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("there is no conflict handler \"%s\"", handler),
-				errhint("Use last_writer_wins, by_column, vector_clock or custom."));
+				errhint("Use by_statement, last_writer_wins, by_column, vector_clock or custom."));
 	if ((kind == RP_CUSTOM) == PG_ARGISNULL(2))
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg(kind == RP_CUSTOM ? "handler custom needs a handler_function"

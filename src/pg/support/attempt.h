@@ -46,9 +46,18 @@ bool rp_is_no_cancellation(int sqlerrcode);
  * waits. The error never reaches a client.
  */
 #define RP_CAPTURE_IS_LATE MAKE_SQLSTATE('5', '5', 'P', '9', '9')
+/* SQLSTATE with which apply interrupts a long reading of a log (versions/key_versions.h). */
+#define RP_LOG_IS_LONG MAKE_SQLSTATE('5', '5', 'P', '9', '8')
 /* SQLSTATE of guard/reads.c and schema/late_rows/unseen_rows.c. Its class is "feature not
  * supported". */
 #define RP_ROWS_ARE_INCOMPLETE MAKE_SQLSTATE('0', 'A', 'P', '0', '1')
+
+/* Return whether apply has only given way to other work, and can try again at once. */
+static inline bool
+rp_error_is_pause(int sqlerrcode)
+{
+	return sqlerrcode == RP_CAPTURE_IS_LATE || sqlerrcode == RP_LOG_IS_LONG;
+}
 
 /* Return whether a later attempt would probably raise the same ERROR. */
 bool rp_error_is_lasting(int sqlerrcode);

@@ -60,7 +60,13 @@ rp_own_lock_one_try(RpOwnLock lock, uint32 id, LOCKMODE mode)
 void
 rp_own_unlock(RpOwnLock lock, LOCKMODE mode)
 {
-	UnlockDatabaseObject(ExtensionRelationId, InvalidOid, lock, mode);
+	rp_own_unlock_one(lock, 0, mode);
+}
+
+void
+rp_own_unlock_one(RpOwnLock lock, uint32 id, LOCKMODE mode)
+{
+	UnlockDatabaseObject(ExtensionRelationId, id, lock, mode);
 }
 
 void

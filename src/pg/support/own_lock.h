@@ -35,7 +35,11 @@ typedef enum RpOwnLock
 	/* One for each closure. Shared: to rely on it. Exclusive: to open its tables. */
 	RP_LOCK_CLOSURE,
 	/* Shared: a session shows that it waits for confirmations (schema/closure/deadlock.c). */
-	RP_LOCK_CONFIRMATIONS
+	RP_LOCK_CONFIRMATIONS,
+	/* One for each referenced table. Shared: to remove a key. Exclusive: conflict/orphans.c. */
+	RP_LOCK_DELETES,
+	/* Shared: to add an exemption (id 0), or to rely on one of a table. See schema/exemptions.c. */
+	RP_LOCK_EXEMPTIONS
 } RpOwnLock;
 
 /* The two modes. A standby allows the shared one. */
@@ -52,6 +56,7 @@ void rp_own_unlock(RpOwnLock lock, LOCKMODE mode);
 /* For a kind of lock of which there are many. */
 void rp_own_lock_one(RpOwnLock lock, uint32 id, LOCKMODE mode);
 bool rp_own_lock_one_try(RpOwnLock lock, uint32 id, LOCKMODE mode);
+void rp_own_unlock_one(RpOwnLock lock, uint32 id, LOCKMODE mode);
 LOCKTAG rp_own_lock_tag(RpOwnLock lock, uint32 id);
 
 /* Wait until no other transaction holds a lock exclusively. Does not keep the lock. */

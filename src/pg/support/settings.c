@@ -69,6 +69,7 @@ int rp_ddl_lock_timeout_ms = 10000;
 int rp_replace_after_s = 600;
 char *rp_crash_point = NULL;
 bool rp_raw_stamps = false;
+bool rp_undelayed_stability = false;
 bool rp_unchecked_values = false;
 bool rp_eager_workers = false;
 
@@ -394,6 +395,10 @@ rp_settings_define(void)
 							 "Uses commit times as stamps, for a test that shows lost writes.",
 							 NULL, &rp_raw_stamps, false, PGC_SIGHUP, GUC_NOT_IN_SAMPLE, NULL, NULL,
 							 NULL);
+	DefineCustomBoolVariable("replp2p.undelayed_stability",
+							 "Lets one of two concurrent versions stay stable alone, for tests.",
+							 NULL, &rp_undelayed_stability, false, PGC_SIGHUP, GUC_NOT_IN_SAMPLE,
+							 NULL, NULL, NULL);
 	DefineCustomBoolVariable("replp2p.unchecked_values",
 							 "Lets clients store values that other nodes cannot read, for tests.",
 							 NULL, &rp_unchecked_values, false, PGC_SIGHUP, GUC_NOT_IN_SAMPLE, NULL,

@@ -119,6 +119,8 @@ extern int rp_replace_after_s;
 extern char *rp_crash_point;
 /* Use plain commit times as stamps, for a test. Only in builds with RP_CRASH_POINTS. */
 extern bool rp_raw_stamps;
+/* Skip the delays of membership/stability.c, for tests. Only in builds with RP_CRASH_POINTS. */
+extern bool rp_undelayed_stability;
 /* Skip guard/row_values.c, for tests. Only in builds with RP_CRASH_POINTS. */
 extern bool rp_unchecked_values;
 /* Use parallel workers for the smallest backlog. Only in builds with RP_CRASH_POINTS. */

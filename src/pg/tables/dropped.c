@@ -44,7 +44,7 @@ static const struct
 	{"sibling_rows", TABLE_EXISTS},       {"table_handlers", TABLE_EXISTS},
 	{"truncated_tables", TABLE_EXISTS},   {"verified_tables", TABLE_EXISTS},
 	{"violated_keys", CONSTRAINT_EXISTS}, {"led_sequences", TABLE_EXISTS},
-	{"local_objects", UNDECLARED_EXISTS},
+	{"local_objects", UNDECLARED_EXISTS}, {"void_steps", TABLE_EXISTS},
 };
 
 static bool is_due = true;

@@ -180,6 +180,7 @@ rp_aside_add(Oid relid, RpAsideCause cause)
 	(void) rp_catalog_execute(
 		"INSERT INTO replp2p.aside_tables (relation, placed, emptied) VALUES ($1, $2, $3)",
 		SPI_OK_INSERT, args, lengthof(args));
+	CacheInvalidateRelcacheByRelid(relid); /* its foreign keys are not enforced meanwhile */
 }
 
 bool

@@ -41,6 +41,28 @@ rp_index_is_temporal(Oid index)
 	return excludes;
 }
 
+bool
+rp_has_constraint_index(Relation relation)
+{
+	List *indexes = RelationGetIndexList(relation);
+	const ListCell *cell;
+	bool has = false;
+
+	foreach(cell, indexes)
+	{
+		HeapTuple tuple = SearchSysCache1(INDEXRELID, ObjectIdGetDatum(lfirst_oid(cell)));
+		const FormData_pg_index *index;
+
+		if (tuple == NULL)
+			continue;
+		index = (const FormData_pg_index *) GETSTRUCT(tuple);
+		has |= index->indisunique || index->indisexclusion;
+		ReleaseSysCache(tuple);
+	}
+	list_free(indexes);
+	return has;
+}
+
 Oid
 rp_relation_key_index(Relation relation)
 {

@@ -26,6 +26,8 @@ Oid rp_relation_key_index(Relation relation);
  * Return whether index, the index of a key, was defined WITHOUT OVERLAPS (PostgreSQL 18 and later).
  */
 bool rp_index_is_temporal(Oid index);
+/* Return whether a table has a unique index or an exclusion constraint. */
+bool rp_has_constraint_index(Relation relation);
 /*
  * Return whether the binary form of a type means the same on every server. For a domain, pass its
  * base type.

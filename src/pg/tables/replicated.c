@@ -68,6 +68,7 @@ rp_control_kind(const char *schema, const char *table)
 		[RP_CONTROL_CLOSURE] = RP_SENT_CLOSURES,
 		[RP_CONTROL_MARK] = RP_SENT_SEQUENCE_MARKS,
 		[RP_CONTROL_NOTIFICATION] = RP_SENT_NOTIFICATIONS,
+		[RP_CONTROL_EXEMPTION] = RP_SENT_EXEMPTIONS,
 	};
 
 	if (strcmp(schema, RP_SCHEMA) != 0)

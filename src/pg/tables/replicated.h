@@ -18,6 +18,7 @@
 #define RP_SCHEMA_LOG "schema_log"
 #define RP_TURNS "turns"
 #define RP_SENT_CLOSURES "sent_closures"
+#define RP_SENT_EXEMPTIONS "sent_exemptions"
 #define RP_SENT_NOTIFICATIONS "sent_notifications"
 #define RP_SENT_SEQUENCE_MARKS "sent_sequence_marks"
 
@@ -33,6 +34,7 @@ typedef enum RpControlKind
 	RP_CONTROL_CLOSURE,
 	RP_CONTROL_MARK,
 	RP_CONTROL_NOTIFICATION,
+	RP_CONTROL_EXEMPTION,
 	RP_CONTROL_KINDS
 } RpControlKind;
 

@@ -48,7 +48,7 @@ typedef struct KeyEntry
 	P2pStamp stamp;
 	uint64 seq;
 	uint16 slot;
-	bool is_row;
+	bool is_row; /* see row_hash() */
 	char status; /* used by simplehash */
 } KeyEntry;
 
@@ -79,6 +79,7 @@ static keys_hash *keys = NULL;            /* the versions of keys; NULL until th
 static keys_hash *revealed = NULL;        /* see rp_keyindex_reveal(); NULL while it is empty */
 static HTAB *truncates = NULL;            /* TruncateEntry by table; NULL until the first one */
 static uint64 swept_seqs[RP_MAX_MEMBERS]; /* by slot: the argument of the last sweep */
+static uint64 row_seqs[RP_MAX_MEMBERS];   /* by slot: no copied row has a greater version */
 static bool has_rows = false;             /* `keys` may have versions of copied rows */
 
 static void keys_shrink(void);
@@ -131,6 +132,16 @@ rp_slot_version_compare(const RpSlotVersion *a, const RpSlotVersion *b)
 }
 
 /*
+ * The version of a copied row must not hide the tombstone of its key: a greater update can have
+ * lost to that delete (core/p2p_statements.h). So it is stored under another hash.
+ */
+static RpKeyHash
+row_hash(RpKeyHash key)
+{
+	return (RpKeyHash) {key.h1, ~key.h2};
+}
+
+/*
  * Store version for key in an index, unless the index has a greater version for the key. If
  * is_row is false, the entry is the tombstone of a delete. If is_row is true, it is the version of
  * a row that a join copied.
@@ -144,7 +155,9 @@ keyindex_put(keys_hash **index, RpKeyHash key, const RpSlotVersion *version, boo
 	Assert(version->slot < RP_MAX_MEMBERS);
 	if (*index == NULL)
 		*index = keys_create(TopMemoryContext, FIRST_KEYS, NULL);
-	entry = keys_insert(*index, key, &found);
+	entry = keys_insert(*index, is_row ? row_hash(key) : key, &found);
+	if (is_row)
+		row_seqs[version->slot] = Max(row_seqs[version->slot], version->seq);
 	if (found)
 	{
 		RpSlotVersion old = {entry->slot, entry->seq, entry->stamp};
@@ -344,7 +357,7 @@ tombstone_find(Oid table, const KeyEntry *entry, RpSlotVersion *version)
 								  : hash_search(truncates, &table, HASH_FIND, NULL);
 	bool found = false;
 
-	if (entry && !entry->is_row)
+	if (entry != NULL)
 	{
 		*version = entry_version(entry);
 		found = true;
@@ -372,11 +385,16 @@ rp_keyindex_committed_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version
 bool
 rp_keyindex_any(RpKeyHash key, RpSlotVersion *version)
 {
-	KeyEntry *entry = entry_find(key);
+	KeyEntry *tombstone = entry_find(key);
+	bool found = rp_keyindex_copied_row(key, version);
+	RpSlotVersion deleted;
 
-	if (entry)
-		*version = entry_version(entry);
-	return entry != NULL;
+	if (tombstone == NULL)
+		return found;
+	deleted = entry_version(tombstone);
+	if (!found || rp_slot_version_compare(&deleted, version) > 0)
+		*version = deleted;
+	return true;
 }
 
 bool
@@ -388,9 +406,24 @@ rp_keyindex_has_rows(void)
 bool
 rp_keyindex_copied_row(RpKeyHash key, RpSlotVersion *version)
 {
-	KeyEntry *entry = entry_find(key);
+	KeyEntry *entry = has_rows ? entry_in(keys, row_hash(key)) : NULL;
 
-	return entry && entry->is_row && rp_keyindex_any(key, version);
+	if (entry != NULL)
+		*version = entry_version(entry);
+	return entry != NULL;
+}
+
+bool
+rp_keyindex_rows_are_seen(const RpSlotVersion *by, const P2pVector *deps)
+{
+	RpNode *node = rp_this_node();
+
+	for (int slot = 0; slot < node->nmembers; slot++)
+	{
+		if (slot != by->slot && row_seqs[slot] > p2p_vector_get(deps, &node->members[slot].origin))
+			return false;
+	}
+	return true;
 }
 
 uint64
@@ -409,6 +442,8 @@ rp_keyindex_sweep(const uint64 *stable_by_slot, int nslots)
 
 	Assert(deletes.nruns == 0);
 	memcpy(swept_seqs, stable_by_slot, sizeof(uint64) * nslots);
+	for (int slot = 0; slot < nslots; slot++)
+		row_seqs[slot] = row_seqs[slot] > swept_seqs[slot] ? row_seqs[slot] : 0;
 	has_rows = false;
 	if (keys != NULL)
 		keys_start_iterate(keys, &scan);

@@ -40,8 +40,8 @@ bool rp_keyindex_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version);
 /* The same, without the deletes of rp_keyindex_reveal(). */
 bool rp_keyindex_committed_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version);
 /*
- * Set *version to the key index's entry for key, whether that is a tombstone or the version of a
- * row. Return false if there is no entry. This is for former keys (rows/keys.h), which need no
+ * Set *version to the greater of the key's tombstone and the version of its copied row. Return
+ * false if there is neither. This is for former keys (rows/keys.h), which need no
  * distinction between the two.
  */
 bool rp_keyindex_any(RpKeyHash key, RpSlotVersion *version);
@@ -52,6 +52,8 @@ bool rp_keyindex_has_rows(void);
  * index has no such entry. The row then counts as older than every other version.
  */
 bool rp_keyindex_copied_row(RpKeyHash key, RpSlotVersion *version);
+/* Return whether a transaction has seen all versions from which any copied row was made. */
+bool rp_keyindex_rows_are_seen(const RpSlotVersion *by, const P2pVector *deps);
 
 /*
  * Note that ALTER TABLE has rewritten all rows of table under xid. Their xmin then no longer gives

@@ -4,14 +4,15 @@
  *
  * A transaction can be read only from its start. If each of its rows has a conflict, that would
  * take quadratic time. So the rows of a large transaction that is needed often are copied to a
- * temporary file. Their places in that file take 24 bytes of memory for each change.
+ * temporary file. Their places in that file take 24 bytes of memory for each change. The same
+ * holds for a transaction near the end of a long batch, such as the last update of a hot row.
  *
  * A copy reaches twice as far as the row that is wanted. It is made when the lookups in the log
  * have cost as much. If there is no room for it, they go on.
  *
  * A row in the file is its array of P2pValue, followed by the bytes of these values.
  *
- * Called by conflict/key_set_build.c and references.c.
+ * Called by logged_row.c and references.c.
  */
 #include "postgres.h"
 
@@ -23,13 +24,16 @@
 #include "support/attempt.h"
 #include "support/hash_table.h"
 #include "support/monotonic.h"
+#include "versions/kept_batches.h"
 #include "versions/log_lookup.h"
 #include "versions/step.h"
 
-/* The first changes of a transaction are always read from the log. */
+/* The first changes of a transaction are always read from the log, unless they are large. */
 #define NEAR_CHANGES 128
+#define NEAR_BYTES (128 * UINT64CONST(1024))
 /* To copy a change costs about as much as to pass it this many times. */
 #define COPY_COST 16
+#define LARGE_ROW 4096
 #define KEPT_US (10 * USECS_PER_SEC)
 
 typedef struct Place
@@ -44,6 +48,8 @@ typedef struct Copy
 {
 	uint64 version[3]; /* hash key: slot, seq and stamp */
 	uint64 passed;     /* changes that lookups have read in the log since the last copy */
+	uint64 read_bytes; /* by the last such lookup */
+	uint64 skipped;    /* changes of other transactions that each lookup reads first */
 	int64 used_us;
 	MemoryContext memory; /* of the following; NULL: they are not set */
 	P2pVector *deps;
@@ -63,6 +69,8 @@ typedef struct Lookup
 	RpRowVisit visit;
 	void *arg;
 	bool as_sent; /* then the stamp of the version is 0, so the transaction has a copy of its own */
+	uint64 read_bytes;
+	uint64 skipped;
 } Lookup;
 
 static HTAB *copies = NULL;
@@ -77,9 +85,9 @@ copy_clear(Copy *copy)
 	memset(&copy->memory, 0, sizeof(Copy) - offsetof(Copy, memory));
 }
 
-/* Return the entry of a transaction, which is created if necessary. */
+/* Return the entry of a transaction, or NULL. action is HASH_FIND or HASH_ENTER. */
 static Copy *
-copy_enter(const RpSlotVersion *version)
+copy_search(const RpSlotVersion *version, HASHACTION action)
 {
 	Copy new = {{version->slot, version->seq, (uint64) version->stamp}};
 	Copy *copy;
@@ -88,9 +96,12 @@ copy_enter(const RpSlotVersion *version)
 	if (copies == NULL)
 		copies = rp_hash_make("replp2p log lookups", TopMemoryContext, 16, sizeof(new.version),
 							  sizeof(Copy));
-	copy = hash_search(copies, new.version, HASH_ENTER, &found);
+	copy = hash_search(copies, new.version, action, &found);
+	if (copy == NULL)
+		return NULL;
 	if (!found)
 		*copy = new;
+	copy->used_us = rp_monotonic_us();
 	return copy;
 }
 
@@ -179,7 +190,7 @@ copy_fill(void *arg)
 	Copy *copy = lookup->copy;
 
 	copy_clear(copy);
-	copy->passed = 0;
+	copy->passed = copy->read_bytes = 0;
 	copy->memory =
 		AllocSetContextCreate(TopMemoryContext, "replp2p log lookup", ALLOCSET_SMALL_SIZES);
 	copy->deps = MemoryContextAlloc(copy->memory, sizeof(P2pVector));
@@ -201,17 +212,19 @@ lacks_room(int sqlerrcode)
 static bool
 copy_prepare(Lookup *lookup)
 {
-	Copy *copy = lookup->copy = copy_enter(lookup->version);
+	Copy *copy = lookup->copy =
+		copy_search(lookup->version, lookup->number > NEAR_CHANGES ? HASH_ENTER : HASH_FIND);
 
-	if (lookup->number >= copy->nplaces)
+	if (copy != NULL && lookup->number >= copy->nplaces)
 	{
-		copy->passed += lookup->number;
-		if (copy->passed >= COPY_COST * 2 * lookup->number &&
+		copy->passed += lookup->number + copy->skipped;
+		/* to copy large rows costs hardly more than to read them */
+		if ((copy->passed >= COPY_COST * (2 * lookup->number + copy->skipped) ||
+			 copy->read_bytes / lookup->number > LARGE_ROW) &&
 			rp_attempt_if(copy_fill, lookup, lacks_room) != NULL)
 			copy_clear(copy);
 	}
-	copy->used_us = rp_monotonic_us();
-	return lookup->number < copy->nplaces;
+	return copy != NULL && lookup->number < copy->nplaces;
 }
 
 static const P2pValue *
@@ -253,8 +266,10 @@ copy_visit(const Lookup *lookup)
 static bool
 log_visit(const RpPassItem *item, void *arg)
 {
-	const Lookup *lookup = arg;
+	Lookup *lookup = arg;
 
+	lookup->read_bytes = item->read_bytes;
+	lookup->skipped = item->skipped;
 	if (item->number == lookup->number && item->new_values != NULL)
 		lookup->visit(item->table, item->new_values, lookup->arg);
 	return item->number < lookup->number;
@@ -266,10 +281,17 @@ lookup_run(Lookup *lookup)
 	RpOwner before;
 
 	rp_owner_leave(&before);
-	if (lookup->number <= NEAR_CHANGES || !copy_prepare(lookup))
+	if (!copy_prepare(lookup))
 		(void) transaction_visit(lookup, log_visit);
 	else if (lookup->copy->places[lookup->number].table != NULL)
 		copy_visit(lookup);
+	if (lookup->read_bytes > NEAR_BYTES || lookup->skipped > NEAR_CHANGES)
+	{
+		Copy *copy = copy_search(lookup->version, HASH_ENTER);
+
+		copy->read_bytes = lookup->read_bytes;
+		copy->skipped = lookup->skipped;
+	}
 	rp_owner_end(&before);
 }
 
@@ -295,9 +317,12 @@ rp_log_lookup_upkeep(void)
 	HASH_SEQ_STATUS scan;
 	Copy *copy;
 
-	if (copies == NULL || rp_monotonic_us() < next_us)
+	if (rp_monotonic_us() < next_us)
 		return;
 	next_us = rp_monotonic_us() + KEPT_US;
+	rp_kept_batches_forget(rp_monotonic_us() - KEPT_US);
+	if (copies == NULL)
+		return;
 	for (hash_seq_init(&scan, copies); (copy = hash_seq_search(&scan)) != NULL;)
 	{
 		if (rp_monotonic_us() - copy->used_us < KEPT_US)

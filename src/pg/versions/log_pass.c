@@ -42,6 +42,7 @@
 #include "rows/row_hash.h"
 #include "support/attempt.h"
 #include "tables/replicated.h"
+#include "versions/kept_batches.h"
 #include "versions/log_pass.h"
 #include "wal/barrier.h"
 
@@ -66,6 +67,7 @@ struct RpLogPass
 	bool enough;       /* the visitor has ended the pass */
 	uint64 seq;        /* read completely up to this */
 	uint64 until_seq;  /* visit nothing after this, even in the same batch */
+	uint64 stop_seq;   /* read no batch after the one that has this */
 	uint64 only_seq;   /* visit this transaction only; 0 = all */
 	bool whole;        /* end where transactions are missing */
 	bool wants_void;   /* visit only the void transactions */
@@ -116,6 +118,7 @@ static bool pass_seek_oldest(RpLogPass *pass);
 static bool pass_seek_near(RpLogPass *pass, uint64 seq);
 static void pass_look(RpLogPass *pass);
 static P2pStatus pass_batches(RpLogPass *pass, uint64 limit_seq);
+static void pass_batch(RpLogPass *pass, const P2pBlock *body);
 static void pass_body(RpLogPass *pass, const P2pBlock *body);
 static void pass_transaction(RpLogPass *pass, const P2pBegin *begin);
 static void pass_change(RpLogPass *pass);
@@ -296,6 +299,24 @@ pass_seek_near(RpLogPass *pass, uint64 seq)
 	return true;
 }
 
+/* Visit the only transaction of a pass in a batch that is still in memory, if there is one. */
+static bool
+kept_batch_visit(RpLogPass *pass)
+{
+	RpKeptBatch *kept =
+		rp_kept_batch_take(&pass->node->members[pass->slot].origin, pass->only_seq, pass->opened);
+	RpOwner before;
+
+	if (kept == NULL)
+		return false;
+	pass->batch = kept->batch;
+	rp_owner_leave(&before);
+	pass_batch(pass, &kept->body);
+	rp_owner_end(&before);
+	rp_kept_batch_put_back(kept);
+	return true;
+}
+
 /* Visit one transaction of a member's log. */
 static bool
 transaction_visit(RpNode *node, int slot, uint64 seq, bool as_sent, RpPassVisit visit, void *arg)
@@ -318,9 +339,9 @@ transaction_visit(RpNode *node, int slot, uint64 seq, bool as_sent, RpPassVisit 
 	pass->until_seq = seq;
 	pass->only_seq = seq;
 	pass->as_sent = pass->ignores_fate = as_sent;
-	pass->positioned = readable >= seq && pass_seek_near(pass, seq);
-	there = pass->positioned;
-	if (there)
+	there = readable >= seq && kept_batch_visit(pass);
+	pass->positioned = !there && readable >= seq && pass_seek_near(pass, seq);
+	if (pass->positioned)
 		there = rp_pass_run(pass, readable) >= seq || pass->enough;
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(context);
@@ -345,7 +366,10 @@ rp_pass_begin(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit, void 
 {
 	RpLogPass *pass = pass_create(node, slot, after_seq, visit, arg);
 
-	pass->positioned = rp_log_seek(pass->log, after_seq, 0, false) || pass_seek_oldest(pass);
+	pass->positioned = (rp_log_extent(node, slot).readable_seq > after_seq
+							? pass_seek_near(pass, after_seq + 1)
+							: rp_log_seek(pass->log, after_seq, 0, false)) ||
+					   pass_seek_oldest(pass);
 	return pass;
 }
 
@@ -368,7 +392,7 @@ pass_create(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit, void *a
 	pass->visit = visit;
 	pass->arg = arg;
 	pass->seq = after_seq;
-	pass->until_seq = PG_UINT64_MAX;
+	pass->until_seq = pass->stop_seq = PG_UINT64_MAX;
 	pass->tables = palloc_array(RpPassTable *, P2P_MAX_BODY_RELATIONS);
 	pass->reader_memory = palloc(p2p_body_reader_memory());
 	pass->body_context = AllocSetContextCreate(CurrentMemoryContext, "replp2p log pass body",
@@ -409,6 +433,13 @@ rp_pass_run(RpLogPass *pass, uint64 limit_seq)
 					   ": %s",
 					   pass->node->members[pass->slot].name, pass->seq, p2p_status_text(status)));
 	return Min(pass->seq, pass->until_seq);
+}
+
+uint64
+rp_pass_run_batch(RpLogPass *pass)
+{
+	pass->stop_seq = pass->seq + 1;
+	return rp_pass_run(pass, rp_log_extent(pass->node, pass->slot).readable_seq);
 }
 
 uint64
@@ -466,9 +497,7 @@ batch_judge(RpLogPass *pass)
 static P2pStatus
 pass_batches(RpLogPass *pass, uint64 limit_seq)
 {
-	MemoryContext old = CurrentMemoryContext;
-
-	while (!pass->enough && pass->seq < pass->until_seq)
+	while (!pass->enough && pass->seq < Min(pass->until_seq, pass->stop_seq))
 	{
 		RpLogLimit limit = {limit_seq, 0, pass->seq >= pass->durable_seq};
 		P2pBlock bytes;
@@ -481,16 +510,29 @@ pass_batches(RpLogPass *pass, uint64 limit_seq)
 			status = rp_log_unpack(pass->log, &pass->batch, &body);
 		if (status != P2P_OK)
 			return status;
-		if (!pass->ignores_fate)
-			batch_judge(pass);
-		MemoryContextSwitchTo(pass->body_context);
-		pass_body(pass, &body);
-		MemoryContextSwitchTo(old);
-		MemoryContextReset(pass->body_context);
-		if (pass->batch.span.final)
-			pass->seq = pass->batch.span.last_seq;
+		if (pass->only_seq != 0)
+			rp_kept_batch_add(&pass->batch, &body, pass->opened);
+		pass_batch(pass, &body);
 	}
 	return P2P_END;
+}
+
+/* Visit pass->batch, which has this body. */
+static void
+pass_batch(RpLogPass *pass, const P2pBlock *body)
+{
+	MemoryContext old = CurrentMemoryContext;
+
+	if (pass->batch.span.first_seq == pass->batch.span.last_seq)
+		pass->item.read_bytes += body->length;
+	if (!pass->ignores_fate)
+		batch_judge(pass);
+	MemoryContextSwitchTo(pass->body_context);
+	pass_body(pass, body);
+	MemoryContextSwitchTo(old);
+	MemoryContextReset(pass->body_context);
+	if (pass->batch.span.final)
+		pass->seq = pass->batch.span.last_seq;
 }
 
 /*
@@ -586,6 +628,7 @@ pass_change(RpLogPass *pass)
 	P2pItem *raw = &pass->raw;
 
 	item->number++;
+	item->skipped += item->version.seq <= pass->seq;
 	/* VALUES change no version */
 	if ((raw->tag == P2P_TAG_VALUES && !pass->wants_values) || item->version.seq <= pass->seq ||
 		item->version.seq > pass->until_seq || change_is_void(pass) != pass->wants_void ||
@@ -597,6 +640,8 @@ pass_change(RpLogPass *pass)
 	item->old_values = NULL;
 	item->new_values = NULL;
 	item->ntables = 0;
+	item->shape = raw->tag == P2P_TAG_UPDATE ? raw->shape : NULL;
+	item->insert_kind = raw->insert_kind;
 	if (raw->tag == P2P_TAG_TRUNCATE)
 	{
 		item->ntables = (int) raw->nrelnos;

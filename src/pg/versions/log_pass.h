@@ -34,7 +34,11 @@ typedef struct RpPassItem
 	RpPassTable *table;         /* the table of an INSERT, UPDATE or DELETE */
 	const P2pValue *old_values; /* the old row; NULL if the change has none */
 	const P2pValue *new_values;
-	int ntables; /* for a TRUNCATE, the number of elements in tables */
+	const uint8 *shape; /* of an UPDATE, as in p2p_body.h; NULL if it has none */
+	P2pInsertKind insert_kind;
+	uint64 read_bytes; /* of the bodies so far that have a single transaction */
+	uint64 skipped;    /* changes of earlier transactions that the pass has read, too */
+	int ntables;       /* for a TRUNCATE, the number of elements in tables */
 	RpPassTable **tables;
 } RpPassItem;
 
@@ -107,6 +111,8 @@ RpLogPass *rp_pass_begin(RpNode *node, int slot, uint64 after_seq, RpPassVisit v
  * unusable.
  */
 uint64 rp_pass_run(RpLogPass *pass, uint64 limit_seq);
+/* Like rp_pass_run(), but read one batch, or all parts of one transaction. */
+uint64 rp_pass_run_batch(RpLogPass *pass);
 /* Like rp_pass_run(), but limit_seq need not be the last seq of its batch. */
 uint64 rp_pass_run_to(RpLogPass *pass, uint64 limit_seq);
 

@@ -43,7 +43,7 @@ rp_new_key_note(RpApplyTransaction *txn, Oid table, RpKeyHash key)
 {
 	int i = 0;
 
-	Assert(txn->notes_new_keys);
+	Assert(txn->writes_first || txn->stores_runs);
 	if (nkeys == MAX_KEYS || ntables == MAX_TABLES)
 		rp_new_keys_check(txn);
 	while (i < ntables && tables[i] != table)
@@ -65,11 +65,9 @@ rp_new_keys_check(RpApplyTransaction *txn)
 		RpSlotVersion deleted;
 
 		/* a later delete in the same commit group must not hide the local one */
-		txn->met_delete = rp_keyindex_committed_tombstone(new->table, new->key, &deleted) &&
-						  deleted.slot == RP_SELF && deleted.seq > new->seen_seq;
-		if (txn->met_delete)
-			ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-					errmsg_internal("an inserted key was deleted on this node"));
+		if (rp_keyindex_committed_tombstone(new->table, new->key, &deleted) &&
+			deleted.slot == RP_SELF && deleted.seq > new->seen_seq)
+			rp_apply_undo_write(txn);
 	}
 	rp_new_keys_abort();
 }

@@ -11,14 +11,14 @@
 
 /*
  * Note that apply has put a key into its table's unique index, where it had no row. This replaces
- * rp_apply_deletes_catch_up() if txn->notes_new_keys is set. Can raise the ERROR of
+ * rp_apply_deletes_catch_up() if txn->writes_first is set. Can raise the ERROR of
  * rp_new_keys_check().
  */
 void rp_new_key_note(RpApplyTransaction *txn, Oid table, RpKeyHash key);
 /*
  * Wait until the key index has all local deletes from the tables of the noted keys, and forget
- * these keys. If a transaction had not seen the delete of its key, set txn->met_delete and raise an
- * ERROR. Call this before the commit.
+ * these keys. If a transaction had not seen the delete of its key, set txn->met_conflict and raise
+ * an ERROR. Call this before the commit.
  */
 void rp_new_keys_check(RpApplyTransaction *txn);
 /* Forget the noted keys. Call after an abort. */

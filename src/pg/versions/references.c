@@ -7,7 +7,7 @@
  * had brought the value. A missing anchor is an error: the local value may be another one.
  *
  * Called by apply/write/change.c, apply/write/key.c, apply/write/lost_rows.c and
- * conflict/key_set_build.c.
+ * logged_row.c.
  */
 #include "postgres.h"
 

@@ -14,13 +14,14 @@
 #include "rows/key_hash.h"
 #include "rows/keys.h"
 #include "versions/key_index.h"
+#include "versions/recall.h"
 #include "versions/row_version.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"
 
-static RpSlotVersion own_version(const RpApplyTransaction *txn, TransactionId xmin);
-static void copied_version(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *version);
-static void kept_version(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *version);
+static RpRowWriter own_writer(const RpApplyTransaction *txn, TransactionId xmin);
+static RpRowWriter copied_writer(RpOpenRelation *open, TupleTableSlot *row);
+static RpRowWriter kept_writer(RpOpenRelation *open, TupleTableSlot *row);
 static bool frozen_version_is_right(const RpApplyTransaction *txn, RpOpenRelation *open,
 									TupleTableSlot *row, const RpVersionEntry *entry);
 
@@ -49,22 +50,21 @@ is_copied(const RpNode *node, const RpVersionEntry *entry)
 RpSlotVersion
 rp_row_version(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row)
 {
-	RpSlotVersion version = {0};
+	return rp_row_writer(txn, open, row).version;
+}
+
+RpRowWriter
+rp_row_writer(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row)
+{
 	HeapTuple tuple = ExecFetchSlotHeapTuple(row, false, NULL);
 	TransactionId xmin = HeapTupleHeaderGetRawXmin(tuple->t_data);
 
 	if (!TransactionIdIsNormal(xmin))
-	{
-		kept_version(open, row, &version);
-		return version;
-	}
+		return kept_writer(open, row);
 	if (rp_keyindex_is_rewritten(open->map->relid, xmin))
-	{
-		copied_version(open, row, &version);
-		return version;
-	}
+		return copied_writer(open, row);
 	if (!HeapTupleHeaderXminFrozen(tuple->t_data) && TransactionIdIsCurrentTransactionId(xmin))
-		return own_version(txn, xmin);
+		return own_writer(txn, xmin);
 
 	for (int attempt = 0; attempt < 2; attempt++)
 	{
@@ -78,10 +78,9 @@ rp_row_version(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *ro
 				!frozen_version_is_right(txn, open, row, &entry))
 				break;
 			if (is_copied(txn->node, &entry))
-				copied_version(open, row, &version);
-			else
-				version = (RpSlotVersion) {entry.slot, entry.seq, entry.stamp};
-			return version;
+				return copied_writer(open, row);
+			return (RpRowWriter) {{entry.slot, entry.seq, entry.stamp},
+								  entry.may_have_merged || entry.returned};
 		}
 		/*
 		 * A row can be frozen before capture has read its commit. An xid in the future belongs to a
@@ -93,26 +92,52 @@ rp_row_version(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *ro
 		if (attempt == 0)
 			rp_barrier(txn->node, 0);
 	}
-	kept_version(open, row, &version);
-	return version;
+	return kept_writer(open, row);
 }
 
-/* Set *version to that of a row whose writer has no entry, if the key index has it. */
-static void
-kept_version(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *version)
+/* Return the writer of a row whose xmin has no entry, if the key index has it. */
+static RpRowWriter
+kept_writer(RpOpenRelation *open, TupleTableSlot *row)
 {
-	if (rp_keyindex_has_rows() && open->map->has_key)
-		copied_version(open, row, version);
+	return rp_keyindex_has_rows() && open->map->has_key ? copied_writer(open, row)
+														: (RpRowWriter) {0};
 }
 
-/* Set *version to that of a copied row, if the key index has it. */
-static void
-copied_version(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *version)
+static bool
+is_droppable(const RpSlotVersion *version)
+{
+	RpNode *node = rp_node_current();
+	uint64 stable;
+
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
+	stable = rp_droppable_seq(node, version->slot);
+	LWLockRelease(&node->progress->lock);
+	return version->seq <= stable;
+}
+
+/* Return the greatest transaction that has stored the key of a copied row, if that is known. */
+static RpRowWriter
+copied_writer(RpOpenRelation *open, TupleTableSlot *row)
 {
 	RpRelationMap *former = rp_former_key(open->map->relid);
+	RpRowWriter writer = {.is_copied = true};
 
-	if (!rp_keyindex_copied_row(rp_key_hash(open->map, row), version) && former != NULL)
-		(void) rp_keyindex_any(rp_key_hash(former, row), version);
+	writer.may_be_merged =
+		rp_keyindex_copied_row(rp_key_hash(open->map, row), &writer.version) ||
+		(former != NULL && rp_keyindex_any(rp_key_hash(former, row), &writer.version));
+	/* a stable entry stays until the next sweep, although the logs may lack what has beaten it */
+	if (writer.may_be_merged && is_droppable(&writer.version))
+		return (RpRowWriter) {.is_copied = true};
+	return writer;
+}
+
+bool
+rp_writer_stands_for_row(const RpApplyTransaction *txn, const RpRowWriter *writer)
+{
+	/* all that is concurrent with a stable version is stable, too (membership/stability.c) */
+	return !writer->may_be_merged ||
+		   writer->version.seq <= rp_origin_progress(txn->node, writer->version.slot).stable_seq ||
+		   (writer->is_copied && rp_keyindex_rows_are_seen(&txn->slot_version, txn->deps));
 }
 
 /*
@@ -136,13 +161,16 @@ frozen_version_is_right(const RpApplyTransaction *txn, RpOpenRelation *open, Tup
  * Return the version of a row that this local transaction wrote. In a commit group, it may be the
  * version of an earlier grouped transaction.
  */
-static RpSlotVersion
-own_version(const RpApplyTransaction *txn, TransactionId xmin)
+static RpRowWriter
+own_writer(const RpApplyTransaction *txn, TransactionId xmin)
 {
 	const RpGroupedTransaction *grouped =
 		txn->commit_group == NULL ? NULL : rp_commit_group_note_find(txn->commit_group, xmin);
+	RpVersionEntry entry;
 
-	return grouped != NULL ? grouped->version : txn->slot_version;
+	return (RpRowWriter) {grouped != NULL ? grouped->version : txn->slot_version,
+						  rp_versions_get(rp_versions_full_xid(xmin), &entry) &&
+							  entry.may_have_merged};
 }
 
 /*
@@ -155,19 +183,17 @@ rp_row_has_former_key(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableS
 					  const RpSlotVersion *version)
 {
 	RpRelationMap *former = rp_former_key(open->map->relid);
-	RpSlotVersion other;
-	uint64 stable;
+	RpRecallKey key = {open->map->relid};
 
 	if (former == NULL)
 		return false;
 	if (version->seq == 0 ||
 		(open->map->by_former_key && rp_slot_version_compare(version, &txn->slot_version) == 0))
 		return true;
-	if (rp_keyindex_any(rp_key_hash(former, row), &other) &&
-		rp_slot_version_compare(version, &other) == 0)
+	if (rp_keyindex_any(key.hash = rp_key_hash(former, row), &key.row) &&
+		rp_slot_version_compare(version, &key.row) == 0)
 		return true;
-	LWLockAcquire(&txn->node->progress->lock, LW_SHARED);
-	stable = rp_droppable_seq(txn->node, version->slot);
-	LWLockRelease(&txn->node->progress->lock);
-	return version->seq <= stable;
+	/* under by_statement, the last writer of a row need not have its greatest version */
+	return is_droppable(version) ||
+		   (rp_slot_version_compare(version, &key.row) < 0 && rp_recall_has_written(version, &key));
 }

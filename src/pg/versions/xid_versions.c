@@ -22,8 +22,8 @@
  *	  put: create the file -> generation + 1 -> stamp -> barrier -> slot and seq
  *	  get: generation unchanged? -> list of files -> slot and seq -> barrier -> stamp
  *
- * There are no locks. An entry never changes once it is there, because capture puts the same values
- * that apply has put. So a reader never sees half of one entry and half of another.
+ * There are no locks. Only the flags of an entry change once it is there, because capture puts the
+ * same version that apply has put. So a reader never sees half of one entry and half of another.
  */
 #include "postgres.h"
 
@@ -32,6 +32,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "access/xact.h"
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "port/atomics.h"
@@ -60,7 +61,8 @@
 
 #define SLOT_SHIFT 48
 #define RETURNED (UINT64CONST(1) << 47)
-#define MAX_SEQ (RETURNED - 1)
+#define MERGED (UINT64CONST(1) << 46)
+#define MAX_SEQ (MERGED - 1)
 
 /* A scan copies this many entries before it calls its visitor. */
 #define SCAN_STEP 256
@@ -68,7 +70,7 @@
 typedef struct Entry
 {
 	pg_atomic_uint64 stamp;
-	pg_atomic_uint64 word; /* slot << 48 | returned << 47 | seq; zero = no entry */
+	pg_atomic_uint64 word; /* zero = no entry */
 } Entry;
 
 StaticAssertDecl(sizeof(Entry) == 16, "a version entry is 16 bytes on disk");
@@ -390,6 +392,7 @@ rp_versions_put(uint64 xid, const RpVersionEntry *entry)
 {
 	uint64 number = xid / PIECE_XIDS;
 	uint64 word = (uint64) entry->slot << SLOT_SHIFT | entry->seq;
+	uint64 before;
 	Entry *at;
 
 	if (entry->seq > MAX_SEQ || word == 0)
@@ -397,15 +400,29 @@ rp_versions_put(uint64 xid, const RpVersionEntry *entry)
 			 (unsigned long long) entry->seq);
 	at = find_piece(number, true) + xid % PIECE_XIDS;
 	mapped[number % MAX_MAPPED].dirty = true;
-	/*
-	 * when capture puts an entry again after a restart, it no longer knows whether the row returned
-	 */
-	if ((pg_atomic_read_u64(&at->word) & ~RETURNED) == word &&
-		pg_atomic_read_u64(&at->stamp) == (uint64) entry->stamp && !entry->returned)
+	/* when capture puts an entry again, it does not know the flags */
+	before = pg_atomic_read_u64(&at->word);
+	if ((before & ~(RETURNED | MERGED)) == word &&
+		pg_atomic_read_u64(&at->stamp) == (uint64) entry->stamp)
+		word = before;
+	word |= (entry->returned ? RETURNED : 0) | (entry->may_have_merged ? MERGED : 0);
+	if (word == before && pg_atomic_read_u64(&at->stamp) == (uint64) entry->stamp)
 		return;
 	pg_atomic_write_u64(&at->stamp, (uint64) entry->stamp);
 	pg_write_barrier();
-	pg_atomic_write_u64(&at->word, word | (entry->returned ? RETURNED : 0));
+	pg_atomic_write_u64(&at->word, word);
+}
+
+void
+rp_versions_mark_merged(void)
+{
+	uint64 xid = U64FromFullTransactionId(GetCurrentFullTransactionId());
+	RpVersionEntry entry;
+
+	if (!rp_versions_get(xid, &entry))
+		return;
+	entry.may_have_merged = true;
+	rp_versions_put(xid, &entry);
 }
 
 /* Look up the entry of xid. Return false if there is none. */
@@ -430,6 +447,7 @@ read_entry(Entry *at, RpVersionEntry *entry)
 	entry->slot = (uint16) (word >> SLOT_SHIFT);
 	entry->seq = word & MAX_SEQ;
 	entry->returned = (word & RETURNED) != 0;
+	entry->may_have_merged = (word & MERGED) != 0;
 	return true;
 }
 

@@ -7,7 +7,7 @@
  * xids and is named "replp2p/<db>/versions/<first xid, 16 hex digits>". An entry has 16 bytes:
  *
  *	  8 bytes  stamp
- *	  8 bytes  slot << 48 | returned << 47 | seq; zero = no entry
+ *	  8 bytes  slot << 48 | returned << 47 | may_have_merged << 46 | seq; zero = no entry
  *
  * Three kinds of processes write entries:
  *
@@ -54,13 +54,20 @@ typedef struct RpVersionEntry
 	 * table.
 	 */
 	bool returned;
+	/*
+	 * A row of this xid may have been made from several versions (conflict/by_statement.h). A crash
+	 * can lose that mark, so capture then sets it for each entry of apply that it puts again.
+	 */
+	bool may_have_merged;
 } RpVersionEntry;
 
 /*
- * Store entry for xid in the version index. entry->seq must be less than 2^47. Raises an ERROR if
- * the disk is full.
+ * Store entry for xid in the version index. entry->seq must be less than 2^46. If the xid has that
+ * version already, its two flags stay set. Raises an ERROR if the disk is full.
  */
 void rp_versions_put(uint64 xid, const RpVersionEntry *entry);
+/* Set may_have_merged for the current (sub)transaction, if it has an entry. */
+void rp_versions_mark_merged(void);
 /* Look up xid in the version index, and set *entry. Return false if the xid has no entry. */
 bool rp_versions_get(uint64 xid, RpVersionEntry *entry);
 /*

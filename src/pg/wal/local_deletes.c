@@ -70,6 +70,7 @@
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "catalog/pg_class.h"
+#include "commands/trigger.h"
 #include "common/hashfn.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
@@ -92,6 +93,7 @@
 #include "server/compat_origins.h"
 #include "server/row_routing.h"
 #include "support/atomic_max.h"
+#include "support/own_lock.h"
 #include "wal/local_deletes.h"
 
 StaticAssertDecl(RP_DELETE_BUCKETS % 64 == 0, "RP_DELETE_EVERY is bit 0 of the last word");
@@ -113,12 +115,8 @@ static struct
 /* Entry on which this subscription worker has raised RP_DELETE_EVERY until it exits, or NULL. */
 static RpNode *subscription_node = NULL;
 
-/*
- * Return the bucket of a table; for InvalidOid, the bucket of transactions that may delete from any
- * table.
- */
-static uint32
-bucket_of(Oid table)
+uint32
+rp_delete_bucket(Oid table)
 {
 	if (!OidIsValid(table))
 		return RP_DELETE_EVERY;
@@ -150,7 +148,7 @@ is_exempt(void)
 void
 rp_deletes_announce(Oid table)
 {
-	uint32 bucket = bucket_of(table);
+	uint32 bucket = rp_delete_bucket(table);
 	uint64 bit = UINT64CONST(1) << (bucket % 64);
 
 	if (is_exempt() || (announced.buckets[bucket / 64] & bit) != 0)
@@ -205,7 +203,7 @@ announced_end(XLogRecPtr lsn)
 bool
 rp_deletes_since(RpNode *node, Oid table, XLogRecPtr lsn)
 {
-	uint32 buckets[] = {bucket_of(table), RP_DELETE_EVERY};
+	uint32 buckets[] = {rp_delete_bucket(table), RP_DELETE_EVERY};
 
 	pg_memory_barrier();
 	for (size_t i = 0; i < lengthof(buckets); i++)
@@ -229,6 +227,23 @@ rp_deletes_pending(RpNode *node, Oid table)
 	return rp_deletes_since(node, table, rp_captured_lsn(node));
 }
 
+/*
+ * The server's check of a foreign key does not see the children that apply has not committed yet.
+ * If apply has not locked their parents, this waits for its commit (conflict/orphans.c).
+ */
+static void
+referenced_lock(Relation rel)
+{
+	for (int i = 0; rel->trigdesc != NULL && i < rel->trigdesc->numtriggers; i++)
+	{
+		if (RI_FKey_trigger_type(rel->trigdesc->triggers[i].tgfoid) != RI_TRIGGER_PK)
+			continue;
+		if (!rel->rd_rel->relispartition)
+			rp_own_lock_one(RP_LOCK_DELETES, RelationGetRelid(rel), RP_SHARED);
+		return;
+	}
+}
+
 /* A table in which an update may change keys. In the memory of its statement. */
 typedef struct KeyWatch
 {
@@ -241,7 +256,10 @@ typedef struct KeyWatch
 static void
 row_moves(void *watch, TupleTableSlot *row)
 {
-	rp_deletes_announce(RelationGetRelid(((KeyWatch *) watch)->table->ri_RelationDesc));
+	Relation rel = ((KeyWatch *) watch)->table->ri_RelationDesc;
+
+	referenced_lock(rel);
+	rp_deletes_announce(RelationGetRelid(rel));
 }
 
 /* An RpRowVisitor for the new row of an update. A key with other bytes counts as changed. */
@@ -311,12 +329,15 @@ announce_statement(QueryDesc *query)
 {
 	EState *estate = query->estate;
 	bool deletes = query->operation != CMD_UPDATE && query->operation != CMD_INSERT;
+	bool has_many = list_length(estate->es_opened_result_relations) > MAX_ANNOUNCED_RELATIONS;
+	bool is_node = rp_node_current() != NULL;
 	ListCell *cell;
 
 	if (query->plannedstmt->hasModifyingCTE)
 		deletes = true;
-	if (rp_node_current() == NULL ||
-		list_length(estate->es_opened_result_relations) > MAX_ANNOUNCED_RELATIONS)
+	foreach(cell, is_node && (deletes || has_many) ? estate->es_opened_result_relations : NIL)
+		referenced_lock(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc);
+	if (!is_node || has_many)
 	{
 		rp_deletes_announce(InvalidOid);
 		return;

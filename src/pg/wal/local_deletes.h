@@ -39,6 +39,8 @@ typedef struct RpDeletes
 	pg_atomic_uint64 deleted_lsn[RP_DELETE_BUCKETS + 1];
 } RpDeletes;
 
+/* Return the bucket of a table; for InvalidOid, RP_DELETE_EVERY. */
+uint32 rp_delete_bucket(Oid table);
 /*
  * Return whether the table may have a local delete that committed after lsn, or is about to commit.
  * Truncates and key updates count as deletes. False positives are possible.

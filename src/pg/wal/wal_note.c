@@ -15,6 +15,7 @@
  *			 (gossip/pull_refill.c). PACKED_BATCH is the same, compressed.
  *	  TENURE Written by a client of the leader before its commit. Its batch names the tenure.
  *	  VALUE	 Written by a client before an update (guard/unchanged_values.c). So is REFERENCE.
+ *	  SHAPE	 Written by a client before an update (guard/shapes.c). UPSERT precedes an insert.
  *	  GROUP	 Written by apply before it commits a commit group (commit_group_note.c).
  *
  * The record is an XLOG_NOOP. Recovery ignores it, and output plugins do not see it. It contains
@@ -24,7 +25,7 @@
  *	  1 byte	 kind (RpWalNoteKind, ONLY APPEND)
  *	  n bytes	 FLOOR, TENURE: the number, 8 bytes. BATCH: the batch as it is in the log.
  *				 VALUE: RpToastId and the value. REFERENCE: RpReferenceNote.
- *				 GROUP: see commit_group_note.c
+ *				 SHAPE, UPSERT: RpShapeNote. GROUP: see commit_group_note.c
  *
  * in the machine's byte order, because only this server reads it. The record of a barrier
  * (barrier.c) is an XLOG_NOOP of one byte. Clients cannot forge such records.
@@ -107,6 +108,13 @@ rp_wal_note_reference(const RpReferenceNote *reference)
 {
 	Assert(TransactionIdIsValid(GetCurrentTransactionIdIfAny()));
 	note_insert(RP_WAL_NOTE_REFERENCE, reference, sizeof(*reference), NULL, 0);
+}
+
+void
+rp_wal_note_shape(RpWalNoteKind kind, const RpShapeNote *shape, uint32 nbytes)
+{
+	(void) GetCurrentTransactionId();
+	note_insert(kind, NULL, 0, shape, RP_SHAPE_NOTE_SIZE(nbytes));
 }
 
 void
@@ -196,6 +204,8 @@ rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note)
 		case RP_WAL_NOTE_PACKED_BATCH:
 		case RP_WAL_NOTE_COMMIT_GROUP:
 		case RP_WAL_NOTE_MIXED_GROUP:
+		case RP_WAL_NOTE_SHAPE:
+		case RP_WAL_NOTE_UPSERT:
 			note->bytes = data;
 			note->length = length;
 			return true;
@@ -211,6 +221,8 @@ rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note)
 				return false;
 			memcpy(&note->toast, data, sizeof(note->toast));
 			return true;
+		case RP_WAL_NOTE_ON_CONFLICT:
+			break;
 	}
 	return false; /* written by a later release */
 }

@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/xlogreader.h"
 
 #include "p2p_batch.h"
@@ -32,6 +33,12 @@ typedef enum RpWalNoteKind
 	RP_WAL_NOTE_PACKED_BATCH = 7,
 	/* Like COMMIT_GROUP, for transactions of several origins, or in another order. */
 	RP_WAL_NOTE_MIXED_GROUP = 8,
+	/* The next updates of a table in this transaction have this shape (RpShapeNote). */
+	RP_WAL_NOTE_SHAPE = 9,
+	/* The next insert into a table would update the row if its key existed. */
+	RP_WAL_NOTE_UPSERT = 10,
+	/* The next insert has ON CONFLICT. Capture makes this note from the record of the insert. */
+	RP_WAL_NOTE_ON_CONFLICT = 11,
 } RpWalNoteKind;
 
 /* Identifies a TOAST value. It is stored in the WAL. */
@@ -50,6 +57,19 @@ typedef struct RpReferenceNote
 	P2pReference anchor; /* seq 0: the value is omitted */
 } RpReferenceNote;
 
+/* It is stored in the WAL, up to the end of the bytes in use. An UPSERT note uses none. */
+typedef struct RpShapeNote
+{
+	Oid table;
+	/*
+	 * The columns that are set, then those that are read, in as many bytes. Attribute a + 1 is the
+	 * bit 1 << a % 8 of byte a / 8.
+	 */
+	uint8 bytes[2 * (MaxHeapAttributeNumber / 8)];
+} RpShapeNote;
+
+#define RP_SHAPE_NOTE_SIZE(nbytes) (offsetof(RpShapeNote, bytes) + (nbytes))
+
 /* A note that rp_wal_note_parse() has read from the WAL. */
 typedef struct RpWalNote
 {
@@ -58,8 +78,8 @@ typedef struct RpWalNote
 	uint64 tenure;         /* TENURE only */
 	RpReferenceNote toast; /* REFERENCE; of a VALUE only the id */
 	/*
-	 * BATCH: as stored in a log. VALUE: a varlena, not aligned. GROUP: see commit_group_note.c. The
-	 * WAL reader owns the bytes.
+	 * BATCH: as stored in a log. VALUE: a varlena, not aligned. GROUP: see commit_group_note.c.
+	 * SHAPE, UPSERT: an RpShapeNote, not aligned. The WAL reader owns the bytes.
 	 */
 	const void *bytes;
 	uint32 length;
@@ -108,5 +128,7 @@ void rp_wal_note_tenure(uint64 tenure);
 void rp_wal_note_value(const RpToastId *id, const struct varlena *value);
 /* Insert a REFERENCE note. The transaction has an xid. */
 void rp_wal_note_reference(const RpReferenceNote *reference);
+/* Insert a SHAPE or UPSERT note. The transaction gets an xid. */
+void rp_wal_note_shape(RpWalNoteKind kind, const RpShapeNote *shape, uint32 nbytes);
 
 #endif /* RP_WALNOTE_H */

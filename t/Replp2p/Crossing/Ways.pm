@@ -41,6 +41,7 @@ my @WAYS = (
 	backup => { take => \&backup, detour => \&not_placed_there, undo => \&new_node_remove, writers => [1] },
 	rejoin => { take => \&rejoin, writers => [ 1, 2 ] },
 	repair => { take => \&repair, writers => [1], discards => 1, compares => [qw(a b)] },
+	subscriber => { take => \&subscriber, detour => \&subscriber_detour, writers => [ 1, 2 ] },
 	feed => { take => \&feed, detour => \&feed_detour, undo => \&feed_undo, writers => [ 1, 2 ], feeds => 1 },
 );
 my %WAYS = @WAYS;
@@ -283,6 +284,7 @@ sub early
 }
 
 # The first reply has all cells, and a stops before the second one. Apply on b stops when it waits for that.
+# A conflict can end the early attempt.
 sub early_transaction
 {
 	my ($x, @cells) = @_;
@@ -296,19 +298,20 @@ sub early_transaction
 
 	$g->sql('b', 'SELECT replp2p.resume_apply()');
 	$x->await('b to apply early', sub { -s $g->node('b')->data_dir . "/replp2p/stopped_at_$points{b}" || $log->() =~ /$GIVES_WAY/ });
-	die "the early attempt has given way: $1\n" if $log->() =~ /$GIVES_WAY(.*)/;
-	my $apply = $g->stopped_at('b', $points{b});
-	my $xid = $g->sql('b', "SELECT backend_xid FROM pg_stat_activity JOIN pg_locks USING (pid) WHERE pid = $apply AND relation = 'ballast'::regclass");
+	my ($reason) = $log->() =~ /$GIVES_WAY(.*)/;
+	die "the early attempt has given way: $reason\n" if $reason && !($x->writers == 2 && $reason =~ /conflict/);
+	my $apply = !$reason && $g->stopped_at('b', $points{b});
+	my $xid = $apply && $g->sql('b', "SELECT backend_xid FROM pg_stat_activity JOIN pg_locks USING (pid) WHERE pid = $apply AND relation = 'ballast'::regclass");
 
 	$g->set($_, 'replp2p.crash_point', undef) foreach keys %points;
 	unlink $g->node($_)->data_dir . "/replp2p/stopped_at_$points{$_}" foreach keys %points;
 	kill 'CONT', $server;
 	stored($g, 'b', 'a');
-	kill 'CONT', $apply;
-	die "apply has not reached the ballast early\n" unless $xid;
+	kill 'CONT', $apply if $apply;
+	die "apply has not reached the ballast early\n" unless $xid || $reason;
 	$x->applied_await('b', 'a');
 	$g->sql('b', q{SELECT replp2p.pause_apply('a')});
-	die "the early attempt was rolled back\n" unless $g->sql('b', "SELECT count(*) FROM ballast WHERE xmin = '$xid'");
+	die "the early attempt was rolled back\n" if $xid && !$g->sql('b', "SELECT count(*) FROM ballast WHERE xmin = '$xid'");
 }
 
 # Return the commands that alter a table, or undo that. A table with a handler would be closed for a rewrite.
@@ -551,6 +554,46 @@ sub repair
 	my $repaired = grep { /^[1-9]\d*$/ } split /\n/, $client->{output};
 	die "repair() has found no difference\n" unless $repaired;
 	return "repair() has mended $repaired tables";
+}
+
+#
+# A subscription of a plain server.
+#
+
+sub subscriber_detour { return $_[0]->has('no_key') ? 'a table without a key cannot publish updates' : () }
+
+# The subscriber gets what b applies. It must not stop, and must end equal to b.
+sub subscriber
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my @subscribed = grep { !subscriber_detour(@$_) } @cells;
+	my @stores = map { $_->stores } tables_of(@subscribed) or return 'no table has a key';
+	my $node = $x->subscriber;
+	my $log = log_from_now($node);
+	my $await = sub {
+		my ($name, $query) = @_;
+
+		$x->await('the subscriber', sub {
+			die "the subscriber has stopped: $1\n" if $log->() =~ /ERROR:  (.*)/;
+			return $g->sql($name, $query) eq 't';
+		});
+	};
+
+	$g->ddl_alone('b', 'CREATE PUBLICATION p FOR TABLE marker, ' . join(', ', map { "ONLY $_" } @stores));
+	$g->sql('subscriber', 'TRUNCATE marker, ' . join(', ', @stores) . qq{ CASCADE;
+		CREATE SUBSCRIPTION s CONNECTION '@{[ $g->node('b')->connstr ]} dbname=$Replp2p::DB' PUBLICATION p});
+	$await->('subscriber', q{SELECT bool_and(srsubstate IN ('s', 'r')) FROM pg_subscription_rel});
+	$x->write(\@cells);
+	$g->sql_all('SELECT replp2p.resume_apply()');
+	$x->settle;
+	my $marker = $g->sql('b', 'INSERT INTO marker SELECT count(*) FROM marker RETURNING n');
+
+	$await->('subscriber', "SELECT EXISTS (SELECT FROM marker WHERE n = $marker)");
+	die "$_->[2]\n" foreach $x->subscriber_differences(@subscribed);
+	$g->sql('subscriber', 'DROP SUBSCRIPTION s');
+	$g->ddl_alone('b', 'DROP PUBLICATION p');
+	return 'the subscriber of b has ' . @stores . ' equal tables';
 }
 
 #

@@ -36,8 +36,10 @@ typedef struct RpApplyOrigin
 	uint64 alone_until; /* ... up to this one are applied one by one, not in commit groups */
 	/* transactions up to this seq are applied without buffering inserts (run.h) */
 	uint64 careful_until;
-	/* transactions up to this seq look for local deletes after each insert (versions/new_keys.h) */
-	uint64 met_delete_until;
+	/* a write of a transaction up to this seq has met a conflict (rows/transaction.h) */
+	uint64 conflict_seq;
+	/* transactions up to this seq look for conflicts before each write, except in runs */
+	uint64 looks_first_until;
 	/*
 	 * Seq of the transaction during which the previous worker exited. In that transaction, triggers
 	 * fire after each change.

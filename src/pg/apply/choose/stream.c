@@ -436,6 +436,7 @@ rp_stream_change(RpStream *stream, RpStreamChange *out)
 	relno = stream->item.tag == P2P_TAG_TRUNCATE ? stream->body.relnos[0] : stream->item.relno;
 	out->change = stream->change;
 	out->tag = stream->item.tag;
+	out->insert_kind = stream->item.insert_kind;
 	out->relation = &stream->described[relno];
 	out->description = stream->descriptions + relno;
 	out->old_values = stream->item.has_old ? stream->body.old_values : NULL;
@@ -597,6 +598,7 @@ rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *out)
 		return true;
 	}
 	out->is_loaded = item->is_loaded;
+	out->insert_kind = item->insert_kind;
 	out->map = stream_map(stream, item->relno, RowExclusiveLock, may_wait);
 	if (item->has_old)
 		out->old_values = stream->body.old_values;

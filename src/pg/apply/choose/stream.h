@@ -55,7 +55,8 @@ typedef struct RpStreamItem
 	RpRelationMap *map;
 	const P2pValue *old_values; /* the old row as it was sent; NULL if the change has none */
 	const P2pValue *new_values;
-	bool is_loaded;  /* see P2pItem */
+	bool is_loaded; /* see P2pItem */
+	P2pInsertKind insert_kind;
 	List *truncated; /* for a TRUNCATE, the maps (RpRelationMap *) of its tables */
 	uint8 truncate_flags;
 } RpStreamItem;
@@ -116,6 +117,7 @@ typedef struct RpStreamChange
 {
 	uint64 change; /* number of the change in its transaction, from 1 */
 	P2pTag tag;
+	P2pInsertKind insert_kind; /* see P2pItem */
 	/*
 	 * The origin's description of the table; the first one for a TRUNCATE.
 	 */

@@ -694,7 +694,7 @@ rp_failure_skip(RpApplyTransaction *txn, uint64 change)
 		" RETURNING relation",
 		SPI_OK_INSERT_RETURNING, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
-		rp_conflict_count(txn->node, DatumGetObjectId(rp_column(i, 1)), "skipped");
+		rp_conflict_count(txn->node, DatumGetObjectId(rp_column(i, 1)), "skipped", false);
 	/* schema/turn/lock.c */
 	(void)
 		rp_catalog_run("INSERT INTO replp2p.skipped_commands SELECT gen_random_uuid()"

@@ -392,7 +392,7 @@ rp_backlog_apply(RpApplyOrigin *first, XLogRecPtr *last_commit)
 	this_round.generation = node->loaded_generation;
 	this_round.is_closed = false;
 	this_round.next_slot = first->slot + 1;
-	own_commit.txn.met_delete = false;
+	own_commit.txn.met_conflict = false;
 	this_round.commit_end = *last_commit;
 	PG_TRY();
 	{
@@ -405,8 +405,8 @@ rp_backlog_apply(RpApplyOrigin *first, XLogRecPtr *last_commit)
 		if (rp_overdue_caught() && rp_applying->change != 0 && !own_commit.txn.storing_run)
 			rp_overdue_note();
 		rp_commit_group_abort(this_round.memory);
-		if (own_commit.txn.met_delete)
-			rp_commit_met_delete(&own_commit);
+		if (own_commit.txn.met_conflict)
+			rp_commit_met_conflict(&own_commit);
 		queue_discard();
 	}
 	PG_END_TRY();

@@ -114,6 +114,7 @@ rp_set_add(RpChangeSet *set, const RpStreamChange *change, size_t max_value)
 {
 	uint32 n = change->relation->ncolumns;
 	RpSetChange copy = {.tag = change->tag,
+						.insert_kind = change->insert_kind,
 						.table = table_enter(set, change),
 						.transaction = set->used.transactions - 1};
 	RpSetChange *added;

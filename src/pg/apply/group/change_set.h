@@ -40,6 +40,7 @@ typedef struct RpSetChange
 {
 	struct RpSetChange *next;
 	P2pTag tag;
+	P2pInsertKind insert_kind; /* see P2pItem */
 	int table;
 	int transaction;
 	P2pValue *old_values; /* NULL if the change has no such row */

@@ -89,7 +89,9 @@
 #include "apply/write/notifications.h"
 #include "apply/write/run.h"
 #include "apply/write/truncate.h"
+#include "apply/write/void_updates.h"
 #include "conflict/key_set.h"
+#include "conflict/orphans.h"
 #include "conflict/unique.h"
 #include "conflict/writing.h"
 #include "membership/applied_vector.h"
@@ -103,6 +105,7 @@
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "versions/key_index.h"
+#include "versions/key_versions.h"
 #include "versions/new_keys.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"
@@ -117,8 +120,8 @@
 #define CHANGES_PER_TIMEOUT_UPDATE 64
 /* After failed commit groups, at most this many transactions are applied one by one. */
 #define MAX_ALONE 1000
-/* After an insert has met a local delete, so many transactions look for one after each insert. */
-#define AFTER_DELETE RP_COMMIT_GROUP_MAX
+/* After a write has met a conflict, so many transactions look for one before each write. */
+#define AFTER_CONFLICT RP_COMMIT_GROUP_MAX
 
 static MemoryContext change_context = NULL; /* reset after each change */
 static const RpCommit *current = NULL;      /* the commit that has begun and not ended */
@@ -144,7 +147,7 @@ rp_commit_begin(RpCommit *commit, RpApplyOrigin *origin)
 	commit->reads_ahead = false;
 	commit->txn.storing_run = false;
 	commit->txn.complete = false;
-	commit->txn.met_delete = false;
+	commit->txn.met_conflict = false;
 	commit->stream = NULL;
 	commit->set_table = NULL;
 	current = commit;
@@ -233,8 +236,10 @@ rp_commit_start(RpCommit *commit, const P2pBegin *first)
 		.mode = mode_choose(commit, first),
 		.commit_group = commit->grouped ? &commit->note : NULL,
 	};
-	commit->txn.notes_new_keys =
-		rp_apply_may(&commit->txn)->takes_shortcuts && first->seq > origin->met_delete_until;
+	commit->txn.writes_first =
+		rp_apply_may(&commit->txn)->takes_shortcuts && first->seq > origin->looks_first_until;
+	commit->txn.stores_runs =
+		rp_apply_may(&commit->txn)->takes_shortcuts && first->seq > origin->conflict_seq;
 	commit->began_us = rp_monotonic_us();
 	timeouts_set(commit);
 	if (rp_apply_may(&commit->txn)->has_worker_state)
@@ -261,7 +266,7 @@ rp_commit_may_mix(const RpApplyOrigin *origin)
 	return origin->stream != NULL && origin->retry.due_us == 0 && !rp_apply_rewinds &&
 		   !origin->is_with_worker && member->status == RP_MEMBER_ADMITTED &&
 		   member->roident != InvalidRepOriginId &&
-		   rp_apply_last_seq(origin) >= Max(origin->careful_until, origin->met_delete_until) &&
+		   rp_apply_last_seq(origin) >= Max(origin->careful_until, origin->looks_first_until) &&
 		   may_group(origin, rp_apply_last_seq(origin) + 1);
 }
 
@@ -373,6 +378,7 @@ rp_commit_leave(RpCommit *commit)
 
 	(void) rp_run_flush(txn);
 	rp_keyless_end();
+	rp_void_updates_take_back(txn);
 	rp_unique_resolve(txn);
 	rp_triggers_end();
 	commit->part->changes += txn->changes;
@@ -475,6 +481,7 @@ items_apply(RpCommit *commit)
 			continue;
 		}
 		txn->item++;
+		txn->insert_kind = item.insert_kind;
 		*rp_applying = (RpOverdueChange) {commit->origin->slot, commit->seq, item.change};
 		rp_commit_read_ahead(commit, item.change);
 		/* an operator has called skip_failed() for this change */
@@ -500,7 +507,10 @@ items_apply(RpCommit *commit)
 			rp_triggers_fire();
 		/* the stream's maps of the tables may be out of date */
 		if (txn->schema_changed)
+		{
 			rp_stream_tables_changed(stream);
+			rp_key_versions_invalidate();
+		}
 		txn->schema_changed = false;
 		rp_commit_change_done(commit);
 	}
@@ -529,6 +539,7 @@ rp_commit_finish(RpCommit *commit)
 	const RpCommitPart *named = &commit->parts[0];
 
 	Assert(!rp_apply_may(txn)->awaits_parts && !txn->storing_run && txn->opened == NIL);
+	rp_orphans_displace(txn);
 	rp_apply_origin_set(rp_this_node(), named->origin->slot, named->seq, named->stamp);
 	if (!rp_apply_may(txn)->has_worker_state)
 		rp_keyindex_abort(); /* the apply worker keeps the tombstones */
@@ -637,16 +648,19 @@ rp_commit_error_context(void *arg)
 bool
 rp_commit_is_attempt(const RpCommit *commit)
 {
-	return commit->early || commit->grouped || commit->txn.storing_run || commit->txn.met_delete ||
-		   commit->reads_ahead;
+	return commit->early || commit->grouped || commit->txn.storing_run ||
+		   commit->txn.met_conflict || commit->reads_ahead;
 }
 
 void
-rp_commit_met_delete(const RpCommit *commit)
+rp_commit_met_conflict(const RpCommit *commit)
 {
 	/* such conflicts tend to come in numbers, and each one would cost another attempt */
 	for (int i = 0; i < commit->nparts; i++)
-		commit->parts[i].origin->met_delete_until = commit->parts[i].seq + AFTER_DELETE;
+	{
+		commit->parts[i].origin->conflict_seq = commit->parts[i].seq;
+		commit->parts[i].origin->looks_first_until = commit->parts[i].seq + AFTER_CONFLICT;
+	}
 }
 
 /*
@@ -660,9 +674,9 @@ rp_commit_give_up(RpCommit *commit)
 	RpApplyOrigin *origin = commit->origin;
 
 	rp_commit_undo(commit);
-	if (commit->txn.met_delete)
+	if (commit->txn.met_conflict)
 	{
-		rp_commit_met_delete(commit);
+		rp_commit_met_conflict(commit);
 		return;
 	}
 	/* begun_early already prevents a second early attempt */

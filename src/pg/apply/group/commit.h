@@ -39,8 +39,8 @@ bool rp_commit_is_attempt(const RpCommit *commit);
  * retried without the optimization that failed.
  */
 void rp_commit_give_up(RpCommit *commit);
-/* After txn.met_delete: let the next attempts look for local deletes after each insert. */
-void rp_commit_met_delete(const RpCommit *commit);
+/* After txn.met_conflict: let the next transactions look for a conflict before each write. */
+void rp_commit_met_conflict(const RpCommit *commit);
 /*
  * Abort the local transaction with its subtransactions, and discard what apply has noted in memory
  * for it. This also resets the streams of its origins.

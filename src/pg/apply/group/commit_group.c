@@ -395,6 +395,7 @@ change_write(Writing *w, RpSetChange *change)
 	txn->supersedes =
 		judge != change || (skips && table->may_skip && w->nbehind > 0 && commit->nparts > 1);
 	txn->key_hash = (RpKeyHash) {0};
+	txn->insert_kind = change->insert_kind;
 	rp_apply_change(txn, w->maps[change->table], change->tag, judge->old_values,
 					change->new_values);
 	change->key = txn->key_hash;

@@ -134,7 +134,7 @@ table_certify(BufFile *file, const RpSetTransaction *transaction, Oid relid)
 	map = rp_simple_map_of(&described, transaction);
 	if (map == NULL || map->relid != relid || rp_handlers_of(relid) != NULL)
 		return false;
-	rp_displaced_touch(relid);
+	rp_displaced_touch_logged(relid);
 	/* the worker has waited for capture after its last insert */
 	if (rp_apply_deletes_are_new(&(RpApplyTransaction) {.node = rp_this_node()}, relid))
 		rp_own_log_follow_captured();

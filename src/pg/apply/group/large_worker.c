@@ -28,6 +28,7 @@
 #include "server/processes.h"
 #include "support/crashpoint.h"
 #include "support/wait.h"
+#include "versions/key_versions.h"
 #include "wal/barrier.h"
 #include "wal/local_deletes.h"
 
@@ -239,6 +240,8 @@ large_apply(RpMailbox *mailbox)
 							  geterrcode() != ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE;
 		files_delete(0, (Datum) 0);
 		rp_stream_reset(streams[slot]);
+		rp_key_versions_invalidate();
+		rp_key_versions_begin();
 	}
 	PG_END_TRY();
 	error_context_stack = callback.previous;

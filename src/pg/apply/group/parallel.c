@@ -105,6 +105,7 @@ bool
 rp_parallel_key_certify(const RpSetTransaction *judge, Oid relid, RpKeyHash key)
 {
 	RpNode *node = rp_this_node();
+	RpSlotVersion version = rp_set_version(judge);
 	RpSlotVersion known;
 
 	if (rp_displaced_may_be_in_table(relid) && rp_displaced_may_have_key(key))
@@ -112,7 +113,7 @@ rp_parallel_key_certify(const RpSetTransaction *judge, Oid relid, RpKeyHash key)
 	if (rp_keyindex_tombstone(relid, key, &known) && !has_seen(node, judge, &known))
 		return false;
 	/* the xmin of a row that was copied or rewritten does not show its version */
-	return !rp_keyindex_any(key, &known) || has_seen(node, judge, &known);
+	return !rp_keyindex_copied_row(key, &known) || rp_keyindex_rows_are_seen(&version, judge->deps);
 }
 
 /* Return whether the tables that a worker has written are simple, and fill `maps`. */
@@ -129,7 +130,7 @@ tables_certify(RpNode *node, const RpChangeSet *set, RpChangeSet *written, RpRel
 			return false;
 		if (set->tables[i].has_inserts)
 			inserted[ninserted++] = maps[i]->relid;
-		rp_displaced_touch(maps[i]->relid);
+		rp_displaced_touch_logged(maps[i]->relid);
 	}
 	(void) rp_apply_deletes_catch_up_all(node, inserted, ninserted);
 	return true;
@@ -182,6 +183,7 @@ key_sets_certify(RpNode *node, const RpChangeSet *set, RpRelationMap **maps)
 			continue;
 		txn.version = rp_version_of(node, &txn.slot_version);
 		txn.deps = grouped->deps;
+		txn.insert_kind = change->insert_kind;
 		is_right = rp_apply_certify_tracked(&txn, maps[change->table], change->tag,
 											change->old_values, change->new_values);
 	}

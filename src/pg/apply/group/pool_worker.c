@@ -18,6 +18,7 @@
 #include "node/workers/reload.h"
 #include "node/workers/worker.h"
 #include "rights/actor.h"
+#include "rows/key_notes.h"
 #include "server/callbacks.h"
 #include "server/compat_executor.h"
 #include "support/wait.h"
@@ -86,6 +87,7 @@ rp_pool_serve(Datum dboid, void (*run)(RpMailbox *mailbox))
 	RpMailbox *mailbox = process_open(DatumGetObjectId(dboid));
 	RpTaskState state;
 
+	rp_notes_are_wanted = true;
 	while ((state = rp_task_state(mailbox)) != RP_TASK_DISMISSED)
 	{
 		(void) rp_reload_process();

@@ -38,6 +38,7 @@
 #include "apply/write/column_values.h"
 #include "apply/choose/ready.h"
 #include "capture/value_sender.h"
+#include "conflict/by_statement.h"
 #include "conflict/displaced.h"
 #include "conflict/handlers.h"
 #include "conflict/unverified.h"
@@ -108,6 +109,15 @@ rp_column_value_apply(RpApplyTransaction *txn, RpOpenRelation *open, const P2pVa
 	CommandCounterIncrement();
 }
 
+/* The nodes agree on the winner of a merged row, but not on its last writer. */
+static RpSlotVersion
+winner_here(RpApplyTransaction *txn, RpOpenRelation *open)
+{
+	RpRowWriter writer = rp_row_writer(txn, open, open->local);
+
+	return rp_by_statement_winner(txn, open, open->local, &writer);
+}
+
 /*
  * Return whether the value is to be stored in a row. If so, the row is locked, and in open->local.
  */
@@ -126,7 +136,7 @@ row_takes_value(RpApplyTransaction *txn, RpOpenRelation *open)
 		return false;
 	if (txn->is_migration)
 		return true;
-	written = rp_row_version(txn, open, open->local);
+	written = winner_here(txn, open);
 	version = rp_version_of(txn->node, &written);
 	return p2p_in_past(&version.dot, &txn->version.dot, txn->deps);
 }
@@ -166,7 +176,7 @@ rp_column_values_follow_up(RpNode *node)
 		if (ProcDiePending)
 			PG_RE_THROW();
 		(void) rp_time_limit_stop();
-		if (geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE && geterrcode() != RP_CAPTURE_IS_LATE)
+		if (geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE && !rp_error_is_pause(geterrcode()))
 			EmitErrorReport();
 		FlushErrorState();
 		AbortOutOfAnyTransaction();
@@ -282,7 +292,7 @@ written_visit(const RpPassItem *item, void *arg)
 	rp_owner_begin(open->map->role, &before);
 	found = rp_row_find(open, keys.new, open->local);
 	if (found)
-		version = rp_row_version(&debt->txn, open, open->local);
+		version = winner_here(&debt->txn, open);
 	else
 		moved = open->rel->rd_rel->relispartition &&
 				!ExecPartitionCheck(open->result, keys.new, open->estate, false);

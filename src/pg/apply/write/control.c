@@ -21,6 +21,7 @@
 #include "membership/membership.h"
 #include "query/published.h"
 #include "schema/closure/confirm.h"
+#include "schema/exemptions.h"
 #include "schema/run/receive.h"
 #include "schema/turn/turn_log.h"
 #include "sequences/created.h"
@@ -56,6 +57,7 @@ static const RpControlRules rules[RP_CONTROL_KINDS] = {
 	/* commit_group.c applies the marks of a commit group after all its rows */
 	[RP_CONTROL_MARK] = {.receive = mark_receive},
 	[RP_CONTROL_NOTIFICATION] = {.receive = notification_receive},
+	[RP_CONTROL_EXEMPTION] = {.needs_own_commit = true, .receive = rp_exemption_receive},
 };
 
 const RpControlRules *

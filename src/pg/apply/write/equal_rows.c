@@ -49,6 +49,7 @@ struct RpEqualRows
 	MemoryContext memory;
 	RpApplyTransaction *txn;
 	Snapshot snapshot;
+	const List *wanted;
 	Oid relid;
 	uint64 wasted; /* rows that were fetched and not removed */
 	bool scanned;  /* a lookup has read the table */
@@ -75,13 +76,14 @@ static bool deleted_visit(const RpPassItem *item, void *arg);
 static void place_add(RpEqualRows *rows, RpRelationMap *map, TupleTableSlot *row);
 
 RpEqualRows *
-rp_equal_rows_begin(RpApplyTransaction *txn, Snapshot snapshot)
+rp_equal_rows_begin(RpApplyTransaction *txn, Snapshot snapshot, const List *wanted)
 {
 	RpEqualRows *rows = palloc0_object(RpEqualRows);
 
 	rows->memory = CurrentMemoryContext;
 	rows->txn = txn;
 	rows->snapshot = snapshot;
+	rows->wanted = wanted;
 	return rows;
 }
 
@@ -236,7 +238,13 @@ search_is_done(Search *search)
 	return --search->missing == 0;
 }
 
-/* List the TIDs of all rows with values that the transaction deletes. */
+static void
+values_want(RpEqualRows *rows, const RpKeyHash *hash)
+{
+	*(Places *) hash_search(rows->listed, hash, HASH_ENTER, NULL) = (Places) {.hash = *hash};
+}
+
+/* List the TIDs of all rows with values that will be looked up. */
 static void
 places_list(RpEqualRows *rows, RpOpenRelation *open)
 {
@@ -246,8 +254,11 @@ places_list(RpEqualRows *rows, RpOpenRelation *open)
 	rows->relid = open->map->relid;
 	rows->listed =
 		rp_hash_make("replp2p equal rows", rows->memory, 256, sizeof(RpKeyHash), sizeof(Places));
-	(void) rp_log_pass_one(txn->node, txn->slot_version.slot, txn->slot_version.seq, deleted_visit,
-						   rows);
+	if (rows->wanted == NIL)
+		(void) rp_log_pass_one(txn->node, txn->slot_version.slot, txn->slot_version.seq,
+							   deleted_visit, rows);
+	for (int i = 0; i < list_length(rows->wanted); i++)
+		values_want(rows, list_nth(rows->wanted, i));
 	scan = rp_table_scan_begin(open->rel, rows->snapshot);
 	while (table_scan_getnextslot(scan, ForwardScanDirection, open->found))
 	{
@@ -264,14 +275,12 @@ deleted_visit(const RpPassItem *item, void *arg)
 {
 	RpEqualRows *rows = arg;
 	RpKeyHash hash;
-	Places *places;
 
 	if (item->old_values == NULL || item->number < rows->txn->item ||
 		rp_pass_relid(item->table) != rows->relid ||
 		!rp_pass_values_hash(item, item->old_values, &hash))
 		return true;
-	places = hash_search(rows->listed, &hash, HASH_ENTER, NULL);
-	*places = (Places) {.hash = hash};
+	values_want(rows, &hash);
 	return true;
 }
 

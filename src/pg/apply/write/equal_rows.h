@@ -17,9 +17,10 @@ typedef struct RpEqualRows RpEqualRows;
 
 /*
  * Create the state for rp_equal_rows_find() in CurrentMemoryContext. The lookups use snapshot,
- * which the caller must keep registered for as long as it uses the state.
+ * which the caller must keep registered for as long as it uses the state. `wanted` has the
+ * RpKeyHash of the rows that will be looked up. NIL stands for the remaining deletes of txn.
  */
-RpEqualRows *rp_equal_rows_begin(RpApplyTransaction *txn, Snapshot snapshot);
+RpEqualRows *rp_equal_rows_begin(RpApplyTransaction *txn, Snapshot snapshot, const List *wanted);
 /*
  * Find a row that is equal to open->old, and set *tid to it. Return false unless the table has more
  * than `spared` equal rows. The lookup sees the rows in the snapshot of rp_equal_rows_begin(), and

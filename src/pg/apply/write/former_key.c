@@ -8,8 +8,8 @@
  * two generations of writes:
  *
  *	  former	 Their transaction had not seen the new key. Among themselves, they are decided by
- *				 the former key and the greater version, as if the key had never changed.
- *	  present	 All others, decided by the new key and the greater version.
+ *				 the former key and their handler, as if the key had never changed.
+ *	  present	 All others, decided by the new key and their handler.
  *
  * A row of either generation occupies its value of the new key. If both generations have a row with
  * the same value, the row of the present generation stays, whatever the versions are. If versions
@@ -47,6 +47,7 @@
 #include "apply/write/former_key.h"
 #include "apply/write/key.h"
 #include "apply/write/keyless.h"
+#include "conflict/by_statement.h"
 #include "conflict/displaced.h"
 #include "conflict/handlers.h"
 #include "conflict/history.h"
@@ -61,11 +62,12 @@
 #include "versions/key_index.h"
 #include "versions/own_log.h"
 #include "versions/row_version.h"
+#include "versions/step.h"
 
 static void unknown_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag);
 static void keyless_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, bool replaces);
 static void row_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key);
-static void row_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op);
+static void row_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, bool has_shape);
 static void displaced_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key);
 static void unchanged_keep(RpOpenRelation *open);
 static bool place_is_free(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot **other,
@@ -88,7 +90,7 @@ rp_former_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, 
 					   open->map->remote.schema, open->map->remote.name),
 				errdetail("The table has a conflict handler or column merges, which need the "
 						  "former key."),
-				errhint("Set conflict handler last_writer_wins, and remove the merges. "
+				errhint("Set conflict handler by_statement, and remove the merges. "
 						"The change is then applied automatically."));
 	if (!open->map->by_former_key)
 		unknown_key_change(txn, open, tag);
@@ -96,9 +98,13 @@ rp_former_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, 
 		row_remove(txn, open, open->old);
 	else
 	{
-		if (has_old && !rp_key_equals(rp_former_key(open->map->relid), open->old, open->incoming))
+		bool moves =
+			has_old && !rp_key_equals(rp_former_key(open->map->relid), open->old, open->incoming);
+
+		if (moves)
 			row_remove(txn, open, open->old);
-		row_store(txn, open, tag == P2P_TAG_INSERT ? P2P_OP_INSERT : P2P_OP_UPDATE);
+		row_store(txn, open, tag == P2P_TAG_INSERT ? P2P_OP_INSERT : P2P_OP_UPDATE,
+				  tag == P2P_TAG_UPDATE && open->map->by_statement && !moves);
 	}
 }
 
@@ -129,13 +135,35 @@ keyless_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, bool repl
 	rp_keyless_change(txn, open, false, true);
 }
 
-/* Return whether a former change of the same former key has a greater version. */
+/* Return whether a former change of the same former key beats one that has no shape. */
 static bool
-is_overruled(const RpApplyTransaction *txn, RpKeyHash hash)
+is_overruled(const RpApplyTransaction *txn, const RpOpenRelation *open, RpKeyHash hash)
 {
-	RpSlotVersion other;
+	RpRecallKey key = {open->map->relid, hash};
 
-	return rp_keyindex_any(hash, &other) && rp_slot_version_compare(&other, &txn->slot_version) > 0;
+	return rp_keyindex_any(hash, &key.row) && rp_recall_overrules(txn, &key);
+}
+
+/* Merge open->incoming with the other heads of its former key. Return false if it is void. */
+static bool
+heads_merge(RpApplyTransaction *txn, RpOpenRelation *open, RpKeyHash hash, RpSlotVersion *winner)
+{
+	RpMetRow met = {{open->map->relid, hash}, open->incoming};
+	RpConflictRecord record = {.open = open};
+
+	if (!rp_keyindex_any(hash, &met.key.row))
+		return true;
+	if (row_find(txn, open, open->incoming))
+		met.row = open->local;
+	if (!rp_by_statement_update(txn, &met, &record, winner))
+		return !is_overruled(txn, open, hash);
+	if (record.applied_row != open->store)
+		return false;
+	ExecMaterializeSlot(open->store);
+	ExecCopySlot(open->incoming, open->store);
+	memset(open->unavailable, false, open->map->natts);
+	open->references = NULL;
+	return true;
 }
 
 /* Remove the row of a former key. */
@@ -144,7 +172,8 @@ row_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
 {
 	RpKeyHash hash = rp_key_hash(rp_former_key(open->map->relid), key);
 
-	if (is_overruled(txn, hash))
+	txn->step = rp_step_removing(txn->item);
+	if (is_overruled(txn, open, hash))
 		return;
 	if (row_find(txn, open, key))
 	{
@@ -158,15 +187,17 @@ row_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
 
 /* Store open->incoming as the row of its former key. */
 static void
-row_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op)
+row_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, bool has_shape)
 {
 	RpKeyHash hash = rp_key_hash(rp_former_key(open->map->relid), open->incoming);
 	TupleTableSlot *other;
 	RpSlotVersion version;
+	RpSlotVersion winner = {0};
 	ItemPointerData removed;
 
 	ItemPointerSetInvalid(&removed);
-	if (is_overruled(txn, hash))
+	txn->step = rp_step_storing(txn->item);
+	if (has_shape ? !heads_merge(txn, open, hash, &winner) : is_overruled(txn, open, hash))
 		return;
 	if (row_find(txn, open, open->incoming))
 	{
@@ -184,10 +215,12 @@ row_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op)
 		refusal_record(txn, open, op, other, &version);
 	else
 	{
+		open->winner = winner;
 		if (open->map->has_key)
 			rp_key_change(txn, open, op, open->incoming, NULL, NULL);
 		else
 			keyless_store(txn, open, op, ItemPointerIsValid(&removed));
+		open->winner = (RpSlotVersion) {0};
 		if (open->has_triggers)
 			rp_triggers_join_halves(&removed);
 	}

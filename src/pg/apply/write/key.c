@@ -1,16 +1,19 @@
 /*
  * key.c
- *	  Applies one operation to the row of a key: finds the row, compares versions, and lets the
- *	  greater version win.
+ *	  Applies one operation to the row of a key: finds the row, compares versions, and writes the
+ *	  result.
  *
  * For example, node A has set the price of item 7 to 12, with the stamp 10:00:05. The local row
  * with id = 7 can be in these states:
  *
- *	  last written by a transaction that A had seen	  no conflict; the price becomes 12
- *	  updated here at 10:00:03, unknown to A		  a conflict; A wins, the price becomes 12
- *	  updated here at 10:00:08						  a conflict; the local row stays
- *	  deleted here at 10:00:03, unknown to A		  a conflict; A wins, its row is inserted
- *	  deleted here at 10:00:08						  a conflict; the row stays deleted
+ *	                                          last_writer_wins        by_statement
+ *	  written by what A had seen              the price becomes 12    likewise
+ *	  updated at 10:00:03, unknown to A       A's row wins            both updates are merged
+ *	  updated at 10:00:08                     the local row stays     both updates are merged
+ *	  deleted at 10:00:03, unknown to A       A's row is inserted     the row stays deleted
+ *	  deleted at 10:00:08                     the row stays deleted   likewise
+ *
+ * The change says which of the two handlers it follows (core/p2p_statements.h).
  *
  * Local clients write to the same tables at the same time. The order of the steps makes this safe:
  *
@@ -24,11 +27,12 @@
  *	  3  The row's xmin gives its version, from the version index. If there is no entry because
  *	     capture has not read that commit yet, we wait for capture. If there is still none, the
  *	     row is older than everything.
- *	  4  p2p_resolve() decides. The row is inserted, overwritten, deleted or kept.
+ *	  4  p2p_resolve() decides, or conflict/by_statement.c if one comparison is not enough. The row
+ *	     is inserted, overwritten, deleted or kept.
  *	  5  After an insert, our row is in the unique index, so no client can have a live row of that
  *	     key. Any earlier one has been deleted. Only now do we check whether capture still has to
  *	     decode a local delete (wal/local_deletes.h), and wait for it if so. If the key's tombstone
- *	     is greater than our version, our row is removed again. If we checked before the insert, a
+ *	     is greater than our version, the transaction is retried. If we checked only before, a
  *	     client could insert and delete the key in between, unnoticed. An insert without a conflict
  *	     leaves this step to the end of its commit (versions/new_keys.c).
  *
@@ -36,9 +40,9 @@
  * and an insert finds no row. For these, change_optimistic() replaces step 2 by one index lookup
  * that neither locks nor waits: an optimistic lookup. An update or delete is then carried out only
  * if the row is still the one that was judged. An insert needs no lookup at all, because the unique
- * index itself reports an existing row, and no row is hidden from it. Once an insert into a table
- * has met a row, the next inserts into it look for a row first. If anything is unusual, the attempt
- * leaves nothing behind, and the change goes through all the steps.
+ * index itself reports an existing row, and no row is hidden from it. If it does, the transaction
+ * is retried: a subscriber of this node would get a row that was removed again. If anything else is
+ * unusual, the attempt leaves nothing behind, and the change goes through all the steps.
  *
  * An update may only refer to a large value that it has left unchanged. The optimistic way keeps
  * the stored value, because the local row is the one that the origin has updated. All other ways
@@ -51,7 +55,7 @@
  * therefore sends the row that the client has read. If that row differs from the local row, apply
  * reports a conflict.
  *
- * Called by change.c, and by run.c for rows that were stored together.
+ * Called by change.c and former_key.c.
  */
 #include "postgres.h"
 
@@ -60,12 +64,16 @@
 #include "utils/datum.h"
 
 #include "apply/write/key.h"
-#include "conflict/displaced.h"
+#include "conflict/by_statement.h"
+#include "conflict/displaced_due.h"
+#include "conflict/displaced_notes.h"
 #include "conflict/history.h"
+#include "conflict/stand_ins.h"
 #include "conflict/tracked.h"
 #include "conflict/unique.h"
 #include "conflict/unverified.h"
 #include "rows/key_hash.h"
+#include "rows/key_notes.h"
 #include "rows/row.h"
 #include "rows/row_decode.h"
 #include "schema/late_rows/table_changes.h"
@@ -78,6 +86,14 @@
 #include "versions/references.h"
 #include "versions/row_version.h"
 #include "versions/step.h"
+
+/* What this node has for a key. */
+typedef struct Here
+{
+	RpMetRow met; /* its row is NULL if there is none */
+	bool in_table;
+	RpRowWriter writer;
+} Here;
 
 static bool may_take_all_steps(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
 							   TupleTableSlot *key, bool is_plain);
@@ -94,15 +110,12 @@ static P2pConflict fetched_conflict(const RpApplyTransaction *txn, RpOpenRelatio
 									TupleTableSlot *row);
 static RpSlotVersion version_here(RpApplyTransaction *txn, RpOpenRelation *open,
 								  TupleTableSlot *row, RpSlotVersion version);
-static bool insert_is_promising(RpOpenRelation *open);
 static bool insert_optimistic(RpApplyTransaction *txn, RpOpenRelation *open);
 static bool update_optimistic(RpApplyTransaction *txn, RpOpenRelation *open);
 static bool change_once(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
 						TupleTableSlot *key);
-static bool insert_is_overruled(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
-								TupleTableSlot *key, RpStored stored);
-static void tombstone_reconsider(RpApplyTransaction *txn, P2pOp op, RpKeyHash hash,
-								 RpConflictRecord *record);
+static void insert_reconsider(RpApplyTransaction *txn, P2pOp op, RpKeyHash hash,
+							  RpConflictRecord *record);
 
 /*
  * Apply one operation to the row of key. The caller has become the table's owner. If base is given,
@@ -115,10 +128,14 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 	bool is_plain = key_is_plain(open, key);
 	uint64 conflicts = txn->conflicts;
 	bool lacks_values;
+	bool is_done;
 	int rounds = 0;
 
 	txn->step = op == P2P_OP_DELETE ? rp_step_removing(txn->item) : rp_step_storing(txn->item);
-	if (is_plain && base == NULL && change_optimistic(txn, open, op, key))
+	open->sent_by = txn;
+	is_done = is_plain && base == NULL && change_optimistic(txn, open, op, key);
+	open->sent_by = NULL;
+	if (is_done)
 		return;
 	if (!may_take_all_steps(txn, open, op, key, is_plain))
 		rp_apply_require_alone(txn);
@@ -132,6 +149,7 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 		rp_unverified_add(open->map->relid);
 		return;
 	}
+	open->has_mixed_row = false;
 	do
 	{
 		RpSlotVersion version;
@@ -145,8 +163,11 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 		else if (base && rp_displaced_find(open, key, &version, open->image))
 			*has_base = ExecCopySlot(base, open->image) != NULL;
 	} while (!change_once(txn, open, op, key));
-	/* by_column keeps a merged row only if the constraints of this moment allow it */
-	if (txn->conflicts != conflicts && rp_handlers_of(open->map->relid) != NULL &&
+	/* the origin may have a row with this key, and go on to reference it */
+	if (op == P2P_OP_DELETE || txn->conflicts != conflicts)
+		rp_key_notes_shrink(open->rel);
+	/* a merged row stays only if the constraints of this moment allow it */
+	if (open->has_mixed_row &&
 		rp_translate_has_missed(open->map->relid, RP_TABLE_CHECKED, &txn->slot_version, txn->deps))
 		rp_unverified_add(open->map->relid);
 	/* the local row was not the one whose values the writer has omitted */
@@ -219,7 +240,7 @@ static bool
 change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key)
 {
 	Oid relid = open->map->relid;
-	RpSlotVersion written = {0};
+	RpRowWriter written = {0};
 	RpSlotVersion row = {0};
 	RpSlotVersion tombstone = {0};
 	P2pKeyState here = {0};
@@ -228,9 +249,10 @@ change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 	RpLookup lookup;
 
 	/* the last attempt has failed, so take all the steps */
-	if (!rp_apply_may(txn)->takes_shortcuts)
+	if (!txn->writes_first && (!rp_apply_may(txn)->takes_shortcuts || op == P2P_OP_INSERT ||
+							   list_length(open->arbiters) > 1))
 		return false;
-	if (op == P2P_OP_INSERT && insert_is_promising(open))
+	if (op == P2P_OP_INSERT && open->plain && open->key_alone)
 		lookup = RP_LOOKUP_NOTHING;
 	else
 		lookup = rp_row_find_optimistic(open, key, open->local);
@@ -244,8 +266,10 @@ change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 		return false;
 	if (here.row_exists)
 	{
-		written = rp_row_version(txn, open, open->local);
-		row = version_here(txn, open, open->local, written);
+		written = rp_row_writer(txn, open, open->local);
+		if (written.may_be_merged && !rp_writer_stands_for_row(txn, &written))
+			return false;
+		row = version_here(txn, open, open->local, written.version);
 		here.row = rp_version_of(txn->node, &row);
 	}
 	hash = rp_key_hash(open->map, key);
@@ -254,7 +278,7 @@ change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 	decision = p2p_resolve(op, &txn->version, txn->deps, &here);
 	/* only change_once() records conflicts */
 	if (decision.conflict != P2P_NO_CONFLICT ||
-		former_conflict(txn, op, &written, &row) != P2P_NO_CONFLICT ||
+		former_conflict(txn, op, &written.version, &row) != P2P_NO_CONFLICT ||
 		fetched_conflict(txn, open, op, here.row_exists ? open->local : NULL) != P2P_NO_CONFLICT)
 		return false;
 
@@ -267,19 +291,15 @@ change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 			if (!insert_optimistic(txn, open))
 				return false;
 			/* if the index was complete, the tombstone above is still the greatest one */
-			if (!rp_apply_deletes_are_new(txn, relid))
-				break;
-			if (txn->notes_new_keys)
+			if (rp_apply_deletes_are_new(txn, relid))
 				rp_new_key_note(txn, relid, hash);
-			else
-				rp_insert_reconsider(txn, open, op, key);
 			break;
 		case P2P_UPDATE_ROW:
 			if (!update_optimistic(txn, open))
 				return false;
 			break;
 		case P2P_DELETE_ROW:
-			rp_displaced_touch(relid);
+			rp_displaced_touch_hash(relid, hash);
 			if (!rp_row_delete_unlocked(open))
 				return false;
 			break;
@@ -370,21 +390,6 @@ fetched_conflict(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, 
 	return p2p_conflict_of(op, row != NULL);
 }
 
-/*
- * Return whether an insert can skip the lookup, because inserts into this table have met no row
- * lately. Otherwise count down the lookups that are left.
- */
-static bool
-insert_is_promising(RpOpenRelation *open)
-{
-	if (!open->plain || !open->key_alone)
-		return false;
-	if (open->map->insert_lookups == 0)
-		return true;
-	open->map->insert_lookups--;
-	return false;
-}
-
 /* Insert the incoming row. Return false, with nothing written, if its key has a row after all. */
 static bool
 insert_optimistic(RpApplyTransaction *txn, RpOpenRelation *open)
@@ -392,8 +397,10 @@ insert_optimistic(RpApplyTransaction *txn, RpOpenRelation *open)
 	rp_row_build(open, NULL);
 	if (open->plain && open->key_alone)
 	{
-		rp_displaced_touch(open->map->relid);
-		return rp_row_insert_new(open);
+		if (!rp_row_insert_new(open))
+			rp_apply_undo_write(txn);
+		rp_displaced_row_stored(open, open->store);
+		return true;
 	}
 	return rp_unique_store(txn, open, RP_HERE_NOTHING, &txn->slot_version) != RP_STORE_AGAIN;
 }
@@ -410,67 +417,153 @@ update_optimistic(RpApplyTransaction *txn, RpOpenRelation *open)
 	if (open->references != NULL && !rp_references_fit(open->map, open->references, open->local))
 		return false;
 	rp_row_build(open, open->local);
-	rp_displaced_touch(open->map->relid); /* the update may free a unique value */
 	updated = rp_row_update(open, false);
 	if (updated == RP_UPDATED_CLASHING)
-		rp_unique_resolve_update(txn, open);
+		rp_apply_undo_write(txn);
+	if (updated == RP_UPDATED)
+		rp_displaced_row_stored(open, open->store);
 	return updated != RP_UPDATE_AGAIN;
+}
+
+/* Return whether an operation is an update that follows the rule of by_statement. */
+static bool
+has_shape(const RpApplyTransaction *txn, const RpOpenRelation *open, P2pOp op)
+{
+	return op == P2P_OP_UPDATE && open->map->by_statement && !txn->second_half &&
+		   !open->map->by_former_key;
+}
+
+/* Find and lock the row of a key. A displaced row counts as existing, like a row in the table. */
+static void
+here_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key, Here *here)
+{
+	RpRecallKey *found = &here->met.key;
+
+	*here = (Here) {.met.key = {open->map->relid, rp_key_hash(open->map, key)}};
+	here->in_table = rp_row_find(open, key, open->local);
+	if (here->in_table &&
+		rp_stand_in_original(txn, open, open->local, &here->writer.version, open->image))
+	{
+		here->met.row = open->image;
+		here->writer.may_be_merged = true;
+	}
+	else if (here->in_table)
+	{
+		here->met.row = open->local;
+		here->writer = rp_row_writer(txn, open, open->local);
+		here->met.is_as_written = !here->writer.may_be_merged;
+	}
+	else if (rp_displaced_may_be_in_table(found->relid))
+	{
+		/* a local delete or TRUNCATE does not touch a displaced row */
+		(void) rp_apply_deletes_catch_up(txn, found->relid);
+		rp_displaced_notes_apply_to(found->relid, found->hash);
+		here->writer.may_be_merged = true;
+		if (rp_displaced_find(open, key, &here->writer.version, open->image))
+			here->met.row = open->image;
+	}
+	if (here->met.row != NULL)
+		found->row = version_here(txn, open, here->met.row, here->writer.version);
+}
+
+/* Compare an operation with the row or the tombstone of its key, and begin a record of that. */
+static P2pDecision
+versions_compare(RpApplyTransaction *txn, P2pOp op, const Here *here, RpConflictRecord *record)
+{
+	const RpRecallKey *key = &here->met.key;
+	RpOpenRelation *open = record->open;
+	P2pKeyState state = {here->met.row != NULL, rp_version_of(txn->node, &key->row)};
+	RpSlotVersion tombstone = {0};
+	P2pDecision decision;
+
+	/* a client may have deleted the row, and that is a conflict */
+	if (!state.row_exists)
+		(void) rp_apply_deletes_catch_up(txn, key->relid);
+	if (rp_keyindex_tombstone(key->relid, key->hash, &tombstone))
+		state.tombstone = rp_version_of(txn->node, &tombstone);
+	decision = p2p_resolve(op, &txn->version, txn->deps, &state);
+	/* the row may be the greater one only by void updates; former_key.c has checked that */
+	if (!decision.incoming_wins && state.row_exists && !has_shape(txn, open, op) &&
+		rp_slot_version_compare(&tombstone, &txn->slot_version) < 0 &&
+		(open->map->by_former_key || !rp_recall_overrules(txn, key)))
+		decision = p2p_resolve_against_void(op);
+	else if (!state.row_exists && has_shape(txn, open, op) && decision.conflict != P2P_NO_CONFLICT)
+		decision = (P2pDecision) {.action = P2P_KEEP, .conflict = decision.conflict};
+	record->conflict = decision.conflict;
+	record->incoming_wins = decision.incoming_wins;
+	record->local_row = here->met.row;
+	record->local = state.row_exists ? here->writer.version : tombstone;
+	return decision;
+}
+
+/*
+ * Decide an operation. A row that is to be stored is then in open->store, and *version is its
+ * version. The record is complete, because the slots still hold the rows as they were found.
+ */
+static P2pDecision
+change_decide(RpApplyTransaction *txn, P2pOp op, const Here *here, RpConflictRecord *record,
+			  RpSlotVersion *version)
+{
+	RpOpenRelation *open = record->open;
+	P2pDecision decision = versions_compare(txn, op, here, record);
+
+	*version = open->winner.seq != 0 ? open->winner : txn->slot_version;
+	if (has_shape(txn, open, op) && here->met.key.row.seq != 0 &&
+		(decision.conflict != P2P_NO_CONFLICT || !rp_writer_stands_for_row(txn, &here->writer)) &&
+		rp_by_statement_update(txn, &here->met, record, version))
+		decision.action = record->applied_row == open->store ? P2P_UPDATE_ROW : P2P_KEEP;
+	else
+	{
+		/* other nodes may have found both versions */
+		if (has_shape(txn, open, op) && decision.conflict == P2P_UPDATE_ORIGIN_DIFFERS)
+			rp_unverified_add(open->map->relid);
+		if (op != P2P_OP_DELETE && decision.incoming_wins)
+			rp_row_build(open, here->met.row);
+		if (decision.incoming_wins)
+			record->applied_row = op != P2P_OP_DELETE ? open->store : NULL;
+		else
+			record->applied_row = here->met.row;
+	}
+	if (record->conflict == P2P_NO_CONFLICT)
+		record->conflict = former_conflict(txn, op, &here->writer.version, &here->met.key.row);
+	if (record->conflict == P2P_NO_CONFLICT)
+		record->conflict = fetched_conflict(txn, open, op, here->in_table ? open->local : NULL);
+	return decision;
+}
+
+/* A merge writes the row even if the change has lost. Then no trigger fires. */
+static RpStored
+decided_store(RpApplyTransaction *txn, const Here *here, const RpConflictRecord *record,
+			  const RpSlotVersion *version)
+{
+	RpOpenRelation *open = record->open;
+	bool has_triggers = open->has_triggers;
+	RpStored stored;
+
+	open->has_triggers &= !here->in_table || record->incoming_wins || record->resolution != NULL;
+	stored = rp_unique_store(txn, open, here->in_table ? RP_HERE_LOCKED : RP_HERE_NOTHING, version);
+	open->has_triggers = has_triggers;
+	return stored;
 }
 
 /*
  * Try once to apply an operation. Return false if a client has inserted the key meanwhile; the
- * caller then tries again. A displaced row counts as existing, just like a row in the table.
+ * caller then tries again.
  */
 static bool
 change_once(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key)
 {
-	const RpTableHandlers *handlers = rp_handlers_of(open->map->relid);
-	RpKeyHash hash = rp_key_hash(open->map, key);
-	P2pKeyState here = {0};
-	RpSlotVersion written = {0};
-	RpSlotVersion row = {0};
-	RpSlotVersion tombstone = {0};
-	RpConflictRecord record = {0};
+	RpConflictRecord record = {.open = open, .key = key};
+	RpSlotVersion version;
 	P2pDecision decision;
 	RpStored stored;
-	bool in_table;
+	Here here;
 
-	if (handlers != NULL && handlers->tracked)
+	if (rp_handlers_of(open->map->relid) != NULL)
 		return rp_tracked_change(txn, open, op, key);
-	in_table = rp_row_find(open, key, open->local);
-	if (in_table)
-		written = rp_row_version(txn, open, open->local);
-	here.row_exists = in_table || rp_displaced_find(open, key, &written, open->image);
-	if (here.row_exists)
-		row = version_here(txn, open, in_table ? open->local : open->image, written);
-	here.row = rp_version_of(txn->node, &row);
-	/* a client may have deleted the row as well, and that is a conflict */
-	if (op == P2P_OP_DELETE && !here.row_exists)
-		(void) rp_apply_deletes_catch_up(txn, open->map->relid);
-	if (rp_keyindex_tombstone(open->map->relid, hash, &tombstone))
-		here.tombstone = rp_version_of(txn->node, &tombstone);
-	decision = p2p_resolve(op, &txn->version, txn->deps, &here);
-	if (decision.conflict == P2P_NO_CONFLICT)
-		decision.conflict = former_conflict(txn, op, &written, &row);
-	if (decision.conflict == P2P_NO_CONFLICT)
-		decision.conflict = fetched_conflict(txn, open, op, in_table ? open->local : NULL);
-
-	/* fill in the history record first, while the slots hold the rows as they were found */
-	if (here.row_exists)
-		record.local_row = in_table ? open->local : open->image;
-	if (op != P2P_OP_DELETE && decision.incoming_wins)
-		rp_row_build(open, record.local_row);
-	record.conflict = decision.conflict;
-	record.incoming_wins = decision.incoming_wins;
-	record.open = open;
-	record.key = key;
+	here_find(txn, open, key, &here);
 	record.remote_row = op != P2P_OP_DELETE ? open->incoming : NULL;
-	record.local = here.row_exists ? written : tombstone;
-	if (decision.incoming_wins)
-		record.applied_row = op != P2P_OP_DELETE ? open->store : NULL;
-	else
-		record.applied_row = record.local_row;
-
+	decision = change_decide(txn, op, &here, &record, &version);
 	switch (decision.action)
 	{
 		case P2P_KEEP:
@@ -478,25 +571,22 @@ change_once(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableS
 			break;
 		case P2P_INSERT_ROW:
 		case P2P_UPDATE_ROW:
-			stored = rp_unique_store(txn, open, in_table ? RP_HERE_LOCKED : RP_HERE_NOTHING,
-									 &txn->slot_version);
+			stored = decided_store(txn, &here, &record, &version);
 			if (stored == RP_STORE_AGAIN)
 				return false;
 			/* step 5: look for local deletes only after the insert */
-			if (!in_table && insert_is_overruled(txn, open, op, key, stored))
-				return true;
-			if (decision.conflict == P2P_NO_CONFLICT && !here.row_exists)
-				tombstone_reconsider(txn, op, hash, &record);
+			if (!here.in_table)
+				insert_reconsider(txn, op, here.met.key.hash, &record);
 			break;
 		case P2P_DELETE_ROW:
-			if (in_table)
+			if (here.in_table)
 				rp_unique_delete(txn, open);
 			else
 				rp_displaced_drop(txn, open, key);
 			break;
 	}
 	if (decision.remember)
-		rp_keyindex_delete(hash, &txn->slot_version);
+		rp_keyindex_delete(here.met.key.hash, &txn->slot_version);
 	if (record.conflict != P2P_NO_CONFLICT)
 		rp_conflict_record(txn, &record);
 	CommandCounterIncrement();
@@ -504,81 +594,26 @@ change_once(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableS
 }
 
 /*
- * Return whether a delete or truncate of this key has a greater version than the row that we have
- * just stored. If so, remove our row again and record the conflict.
+ * Compare a row that was just inserted with the local deletes that have become known meanwhile.
+ * If the record has no conflict yet, it gets that with a lesser delete.
  *
- * The row must be in the unique index before this is called. If it was displaced instead, a client
- * can still insert and delete the key, but apply finds that in the own log
- * (conflict/displaced_notes.c).
- */
-static bool
-insert_is_overruled(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key,
-					RpStored stored)
-{
-	RpSlotVersion tombstone = {0};
-	RpConflictRecord record = {0};
-	P2pKeyState here = {0};
-	P2pDecision decision;
-
-	(void) rp_apply_deletes_catch_up(txn, open->map->relid);
-	if (!rp_keyindex_tombstone(open->map->relid, rp_key_hash(open->map, key), &tombstone) ||
-		rp_slot_version_compare(&tombstone, &txn->slot_version) <= 0)
-		return false;
-
-	CommandCounterIncrement();
-	if (stored == RP_STORED)
-		rp_row_delete(open, open->store);
-	else
-		rp_displaced_drop(txn, open, key);
-	rp_displaced_touch(open->map->relid);
-	here.tombstone = rp_version_of(txn->node, &tombstone);
-	decision = p2p_resolve(op, &txn->version, txn->deps, &here);
-	record.conflict = decision.conflict;
-	record.open = open;
-	record.key = key;
-	record.remote_row = open->incoming;
-	record.local = tombstone;
-	if (decision.conflict != P2P_NO_CONFLICT)
-		rp_conflict_record(txn, &record);
-	CommandCounterIncrement();
-	return true;
-}
-
-/*
- * After an insert, check for a local delete that has become known meanwhile. Its version is less
- * than ours, otherwise insert_is_overruled() would have removed our row, but it may still be a
- * conflict.
+ * The row must be in the unique index. If it was displaced instead, a client can still insert and
+ * delete the key, but apply finds that in the own log (conflict/displaced_notes.c).
  */
 static void
-tombstone_reconsider(RpApplyTransaction *txn, P2pOp op, RpKeyHash hash, RpConflictRecord *record)
+insert_reconsider(RpApplyTransaction *txn, P2pOp op, RpKeyHash hash, RpConflictRecord *record)
 {
+	RpSlotVersion tombstone;
 	P2pKeyState here = {0};
 
-	if (!rp_keyindex_tombstone(record->open->map->relid, hash, &record->local))
+	(void) rp_apply_deletes_catch_up(txn, record->open->map->relid);
+	if (!rp_keyindex_tombstone(record->open->map->relid, hash, &tombstone))
 		return;
-	here.tombstone = rp_version_of(txn->node, &record->local);
+	if (rp_slot_version_compare(&tombstone, &txn->slot_version) > 0)
+		rp_apply_undo_write(txn);
+	if (record->conflict != P2P_NO_CONFLICT || record->local_row != NULL)
+		return;
+	here.tombstone = rp_version_of(txn->node, &tombstone);
 	record->conflict = p2p_resolve(op, &txn->version, txn->deps, &here).conflict;
-}
-
-void
-rp_insert_reconsider(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key)
-{
-	RpConflictRecord record = {0};
-
-	if (insert_is_overruled(txn, open, op, key, RP_STORED))
-		return;
-	record.open = open;
-	record.key = key;
-	record.remote_row = open->incoming;
-	record.applied_row = open->store;
-	record.incoming_wins = true;
-	tombstone_reconsider(txn, op, rp_key_hash(open->map, key), &record);
-	if (record.conflict != P2P_NO_CONFLICT)
-		rp_conflict_record(txn, &record);
-}
-
-void
-rp_insert_again(RpApplyTransaction *txn, RpOpenRelation *open)
-{
-	rp_key_change(txn, open, P2P_OP_INSERT, open->incoming, NULL, NULL);
+	record->local = tombstone;
 }

@@ -21,18 +21,4 @@
 void rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key,
 				   bool *has_base, TupleTableSlot *base);
 
-/*
- * Compare a row that apply has just inserted with the local deletes of its key. If a delete has the
- * greater version, remove the row again. Record the conflict, if there is one. open->incoming is
- * the row as it arrived, and open->store is the inserted row. Call this if
- * rp_apply_deletes_are_new() returns true after the insert.
- */
-void rp_insert_reconsider(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
-						  TupleTableSlot *key);
-/*
- * Apply the insert of open->incoming by rp_key_change(). run.c calls this for a buffered row whose
- * key turned out to exist.
- */
-void rp_insert_again(RpApplyTransaction *txn, RpOpenRelation *open);
-
 #endif /* RP_APPLY_KEY_H */

@@ -3,7 +3,8 @@
  *	  Applies the changes of tables without a key, in which all values of a row identify it.
  *
  * p2p_bag.h has the rule: a delete removes one of the equal rows, unless all of them are survivors
- * of concurrent transactions. Which of the equal rows it removes does not matter.
+ * of concurrent transactions. Which of the equal rows it removes does not matter. A delete that
+ * finds no row is a "miss". At the end of the transaction, void_updates.c decides who loses by it.
  *
  * Clients write concurrently, so the rows and the concurrent transactions must be counted at the
  * same point of the own log. Local transactions after that point count as applied after ours. Their
@@ -25,7 +26,7 @@
  * (conflict/unverified.c). It is also marked if a row is missing and no concurrent transaction
  * explains it.
  *
- * Called by change.c and truncate.c.
+ * Called by change.c, truncate.c and void_updates.c.
  */
 #include "postgres.h"
 
@@ -39,10 +40,10 @@
 
 #include "apply/write/equal_rows.h"
 #include "apply/write/keyless.h"
-#include "conflict/concurrent_rows.h"
 #include "conflict/history.h"
 #include "conflict/unique.h"
 #include "conflict/unverified.h"
+#include "conflict/void_steps.h"
 #include "node/progress/progress.h"
 #include "query/catalog.h"
 #include "rows/row.h"
@@ -64,7 +65,9 @@ typedef struct Table
 	bool exact;              /* it shows the local transactions up to query.own_seq */
 	MemoryContext lookups;
 	RpEqualRows *rows;
-	bool noted; /* the TRUNCATE that overrules the transaction is kept */
+	const List *wanted; /* see rp_equal_rows_begin() */
+	bool has_voids;     /* it is known that some changes of the table are void */
+	bool noted;         /* the TRUNCATE that overrules the transaction is kept */
 	bool is_unverified;
 } Table;
 
@@ -77,13 +80,17 @@ typedef struct Kept
 
 static MemoryContext memory = NULL; /* of the next list; NULL: it is empty */
 static List *tables = NIL;
+static List *misses = NIL; /* in TopTransactionContext */
 
 static Table *table_of(RpApplyTransaction *txn, Oid relid);
 static bool row_choose(Table *table, RpOpenRelation *open);
 static bool row_choose_usual(Table *table, RpOpenRelation *open);
+static void chosen_remove(Table *table, RpOpenRelation *open);
 static bool row_store(Table *table, RpOpenRelation *open);
 static void snapshot_use(Table *table, Snapshot snapshot);
-static void miss_record(Table *table, RpOpenRelation *open, bool has_new);
+static void snapshot_renew(Table *table, RpOpenRelation *open);
+static void miss_note(RpKeylessMiss miss);
+static void miss_handle(Table *table, RpOpenRelation *open, bool has_new);
 static void table_set_unverified(Table *table);
 static bool loses_values(const RpRelationMap *map);
 static void truncate_keep(Table *table, const P2pVersion *version);
@@ -112,15 +119,12 @@ rp_keyless_change(RpApplyTransaction *txn, RpOpenRelation *open, bool has_old, b
 	if (has_new)
 		rp_row_build(open, found ? open->local : NULL);
 	if (found)
-	{
-		rp_row_delete(open, open->local);
-		rp_equal_rows_removed(table->rows, table->query.hash);
-	}
+		chosen_remove(table, open);
 	stored = has_new && row_store(table, open);
 	if (stored && found && open->has_triggers)
 		rp_triggers_join_halves(&open->local->tts_tid);
 	if (has_old && !found && stored == has_new)
-		miss_record(table, open, has_new);
+		miss_handle(table, open, has_new);
 	CommandCounterIncrement();
 }
 
@@ -133,8 +137,7 @@ rp_keyless_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 
 	Assert(CheckRelationLockedByMe(open->rel, AccessExclusiveLock, false));
 	truncate_keep(table, &txn->version);
-	truncate_recall(table);
-	snapshot_use(table, rp_own_snapshot(txn, open, &table->query.own_seq));
+	snapshot_renew(table, open);
 	scan = rp_table_scan_begin(open->rel, table->snapshot);
 	while (table_scan_getnextslot(scan, ForwardScanDirection, open->local))
 	{
@@ -157,7 +160,40 @@ rp_keyless_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 	table_endscan(scan);
 	if (rp_concurrent_rows(&table->query).unclear)
 		table_set_unverified(table);
+	miss_note((RpKeylessMiss) {open->map->relid, .is_truncate = true});
 	rp_keyless_end();
+}
+
+List *
+rp_keyless_misses_take(void)
+{
+	List *taken = misses;
+
+	misses = NIL;
+	return taken;
+}
+
+RpConcurrentQuery *
+rp_keyless_query(RpApplyTransaction *txn, RpOpenRelation *open, const List *wanted)
+{
+	Table *table = table_of(txn, open->map->relid);
+
+	table->wanted = wanted;
+	snapshot_renew(table, open);
+	return &table->query;
+}
+
+bool
+rp_keyless_remove(RpApplyTransaction *txn, RpOpenRelation *open)
+{
+	Table *table = table_of(txn, open->map->relid);
+
+	Assert(table->exact && table->query.as_of != NULL);
+	if (!row_choose(table, open))
+		return false;
+	chosen_remove(table, open);
+	CommandCounterIncrement();
+	return true;
 }
 
 void
@@ -170,14 +206,15 @@ rp_keyless_end(void)
 									TopTransactionResourceOwner);
 	if (memory != NULL)
 		MemoryContextDelete(memory);
-	rp_keyless_abort();
+	memory = NULL;
+	tables = NIL;
 }
 
 void
 rp_keyless_abort(void)
 {
 	memory = NULL;
-	tables = NIL;
+	tables = misses = NIL;
 }
 
 /* Return what the transaction knows of a table, which it has locked. */
@@ -225,11 +262,8 @@ row_choose(Table *table, RpOpenRelation *open)
 	for (bool renew = !table->exact; !found; renew = true)
 	{
 		CHECK_FOR_INTERRUPTS();
-		if (!table->exact)
-			truncate_recall(table);
 		if (renew)
-			snapshot_use(table, rp_own_snapshot(query->txn, open, &query->own_seq));
-		table->exact = true;
+			snapshot_renew(table, open);
 		if (!rp_equal_rows_find(table->rows, open, query->hash, rp_concurrent_survivors(query),
 								&tid))
 			break;
@@ -264,6 +298,13 @@ row_choose_usual(Table *table, RpOpenRelation *open)
 	if (version.slot == RP_SELF && version.seq > query->own_seq)
 		return false;
 	return !rp_concurrent_rows(query).inserted;
+}
+
+static void
+chosen_remove(Table *table, RpOpenRelation *open)
+{
+	rp_row_delete(open, open->local);
+	rp_equal_rows_removed(table->rows, table->query.hash);
 }
 
 /* Insert open->store. Return false if a greater row has one of its unique values. */
@@ -307,15 +348,40 @@ snapshot_use(Table *table, Snapshot snapshot)
 		table->lookups = AllocSetContextCreate(memory, "replp2p lookups", ALLOCSET_DEFAULT_SIZES);
 	MemoryContextReset(table->lookups);
 	old = MemoryContextSwitchTo(table->lookups);
-	table->rows = rp_equal_rows_begin(table->query.txn, snapshot);
+	table->rows = rp_equal_rows_begin(table->query.txn, snapshot, table->wanted);
 	MemoryContextSwitchTo(old);
 }
 
-/* Record the conflict of a change whose row is gone. An update has inserted its new row. */
+/* Restart the lookups in a table by the "exact" method. */
 static void
-miss_record(Table *table, RpOpenRelation *open, bool has_new)
+snapshot_renew(Table *table, RpOpenRelation *open)
+{
+	RpConcurrentQuery *query = &table->query;
+
+	/* only the apply worker knows which changes are void */
+	if (!rp_apply_may(query->txn)->has_worker_state)
+		rp_apply_require_alone(query->txn);
+	if (!table->exact)
+		truncate_recall(table);
+	snapshot_use(table, rp_own_snapshot(query->txn, open, &query->own_seq));
+	table->exact = true;
+}
+
+static void
+miss_note(RpKeylessMiss miss)
+{
+	MemoryContext old = MemoryContextSwitchTo(TopTransactionContext);
+
+	misses = lappend(misses, memcpy(palloc_object(RpKeylessMiss), &miss, sizeof(miss)));
+	MemoryContextSwitchTo(old);
+}
+
+/* Deal with a change whose row is gone. An update has inserted its new row. */
+static void
+miss_handle(Table *table, RpOpenRelation *open, bool has_new)
 {
 	RpApplyTransaction *txn = table->query.txn;
+	bool may_lose = has_new && open->map->is_voidable;
 	RpConflictRecord record = {.conflict = has_new ? P2P_UPDATE_MISSING : P2P_DELETE_MISSING,
 							   .incoming_wins = true,
 							   .none_lost = true,
@@ -328,9 +394,19 @@ miss_record(Table *table, RpOpenRelation *open, bool has_new)
 
 	if (record.local.seq == 0 && !p2p_in_past(&truncated.dot, &txn->version.dot, txn->deps))
 		record.local = table->truncated;
-	if (record.local.seq == 0)
+	/* the row can be that of a void update which the change has seen */
+	if (record.local.seq == 0 && !table->has_voids)
+		table->has_voids = rp_void_steps_exist(open->map->relid);
+	if (record.local.seq == 0 && !table->has_voids)
+	{
 		table_set_unverified(table);
-	rp_conflict_record(txn, &record);
+		may_lose = false;
+	}
+	else
+		miss_note(
+			(RpKeylessMiss) {open->map->relid, false, may_lose ? txn->item : 0, table->query.hash});
+	if (!may_lose)
+		rp_conflict_record(txn, &record);
 }
 
 static void

@@ -7,7 +7,16 @@
 
 #include "postgres.h"
 
-#include "rows/transaction.h"
+#include "conflict/concurrent_rows.h"
+
+/* A delete that has found no row, the first half of such an update, or a TRUNCATE. */
+typedef struct RpKeylessMiss
+{
+	Oid relid;
+	bool is_truncate;
+	uint32 update;  /* the number of an update that is not in the history yet, or 0 */
+	RpKeyHash hash; /* of the old row */
+} RpKeylessMiss;
 
 /*
  * Apply one change to a table without a key. If has_old is true, remove one row that is equal to
@@ -21,6 +30,21 @@ void rp_keyless_change(RpApplyTransaction *txn, RpOpenRelation *open, bool has_o
  * capture.
  */
 void rp_keyless_truncate(RpApplyTransaction *txn, RpOpenRelation *open);
+
+/* Return the RpKeylessMiss of the current transaction, and forget them. */
+List *rp_keyless_misses_take(void);
+/*
+ * Return the query for a table, with the local transactions of a snapshot. `wanted` has the
+ * RpKeyHash of the rows that rp_keyless_remove() will get, and must outlive these calls.
+ */
+RpConcurrentQuery *rp_keyless_query(RpApplyTransaction *txn, RpOpenRelation *open,
+									const List *wanted);
+/*
+ * Remove a row that is equal to open->old, in the name of the `as_of` of that query. Return false
+ * if there is none. Otherwise open->local has the row.
+ */
+bool rp_keyless_remove(RpApplyTransaction *txn, RpOpenRelation *open);
+
 /*
  * Release the snapshots and the memory that the current transaction has used to find rows in tables
  * without a key. Call at the end of the transaction, and before its tables are closed.

@@ -35,11 +35,13 @@
 #include "apply/write/lost_rows.h"
 #include "conflict/history.h"
 #include "node/progress/progress.h"
+#include "rows/key_hash.h"
 #include "rows/sent_image.h"
 #include "server/compat_tables.h"
 #include "support/spill_table.h"
 #include "versions/key_index.h"
 #include "versions/log_pass.h"
+#include "versions/recall.h"
 #include "versions/references.h"
 #include "versions/row_version.h"
 #include "wal/barrier.h"
@@ -232,6 +234,23 @@ change_keep(RpApplyTransaction *txn, const SentChange *change, Oid relid, const 
 	rp_conflict_keep_dropped(txn, &row);
 }
 
+bool
+rp_row_survives_truncate(RpApplyTransaction *txn, RpOpenRelation *open, RpSlotVersion written)
+{
+	bool survives = rp_slot_version_compare(&written, &txn->slot_version) > 0;
+	MemoryContext old;
+
+	if (!survives || !open->map->has_key)
+		return survives;
+	old = MemoryContextSwitchTo(txn->change_context);
+	survives =
+		rp_recall_overrules(txn, &(RpRecallKey) {open->map->relid,
+												 rp_key_hash(open->map, open->local), written});
+	MemoryContextSwitchTo(old);
+	MemoryContextReset(txn->change_context);
+	return survives;
+}
+
 void
 rp_lost_rows_before_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 {
@@ -246,8 +265,8 @@ rp_lost_rows_before_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 		MemoryContext old;
 
 		CHECK_FOR_INTERRUPTS();
-		if (rp_slot_version_compare(&written, &txn->slot_version) > 0 ||
-			p2p_in_past(&version.dot, &txn->version.dot, txn->deps))
+		if (p2p_in_past(&version.dot, &txn->version.dot, txn->deps) ||
+			rp_row_survives_truncate(txn, open, written))
 			continue;
 		old = MemoryContextSwitchTo(txn->change_context);
 		rp_conflict_record(txn, &(RpConflictRecord) {.is_truncated = true,

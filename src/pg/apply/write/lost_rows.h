@@ -22,5 +22,7 @@ void rp_lost_rows_after_drops(RpApplyTransaction *txn);
 
 /* txn is about to truncate a table. Keep the rows that it removes without having seen them. */
 void rp_lost_rows_before_truncate(RpApplyTransaction *txn, RpOpenRelation *open);
+/* Return whether the row in open->local stays when txn truncates its table. */
+bool rp_row_survives_truncate(RpApplyTransaction *txn, RpOpenRelation *open, RpSlotVersion written);
 
 #endif /* RP_APPLY_LOST_ROWS_H */

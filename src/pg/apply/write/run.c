@@ -9,15 +9,15 @@
  * or when RUN_ROWS or RUN_BYTES are reached. Rows are gathered only if a conflict is unlikely:
  *
  *	  - the table has nothing that the executor would have to compute, no conflict handler and no
- *		displaced rows;
+ *		displaced rows, and no orphan waits for it;
  *	  - its only unique index is that of its key; or a parallel worker writes it, which gives up at
  *		any conflict;
  *	  - the key has no tombstone;
- *	  - no insert into the table has met a row lately (RpRelationMap.insert_lookups).
+ *	  - no earlier attempt of the transaction has met a conflict.
  *
  * Each row is inserted without a lookup, for the reason that key.c gives: the unique index
- * reports an existing row. A row that meets one is removed again and applied the usual way. Local
- * deletes that are not decoded yet are considered once all rows are in the index.
+ * reports an existing row. The transaction then fails, and its retry looks first. Local deletes
+ * that are not decoded yet are considered before the commit (versions/new_keys.h).
  *
  * An error while a run is stored cannot be blamed on the change that was read last. So it is not
  * recorded: the transaction is applied again without runs (commit.c).
@@ -34,12 +34,12 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
-#include "apply/write/key.h"
 #include "apply/write/run.h"
 #include "conflict/displaced.h"
 #include "conflict/handlers.h"
 #include "rights/owner.h"
 #include "rows/key_hash.h"
+#include "rows/key_notes.h"
 #include "rows/row.h"
 #include "server/compat_indexes.h"
 #include "versions/key_index.h"
@@ -59,9 +59,7 @@ static struct
 } run;
 
 static bool row_fits_run(RpApplyTransaction *txn, RpOpenRelation *open);
-static void run_store(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset **met);
-static void run_reconsider(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset *met);
-static void row_restore(RpOpenRelation *open, TupleTableSlot *row);
+static void run_store(RpApplyTransaction *txn, RpOpenRelation *open);
 
 bool
 rp_run_take(RpApplyTransaction *txn, RpOpenRelation *open)
@@ -80,6 +78,9 @@ rp_run_take(RpApplyTransaction *txn, RpOpenRelation *open)
 		run.memory = AllocSetContextCreate(TopMemoryContext, "replp2p run", ALLOCSET_DEFAULT_SIZES);
 	rp_row_build(open, NULL);
 	rp_row_validate(open);
+	open->sent_by = txn;
+	rp_key_notes_add(open, NULL, open->store);
+	open->sent_by = NULL;
 	old = MemoryContextSwitchTo(open->memory); /* keeps the slots */
 	if (open->run == NULL)
 		open->run = palloc0_array(TupleTableSlot *, RUN_ROWS);
@@ -109,9 +110,9 @@ row_fits_run(RpApplyTransaction *txn, RpOpenRelation *open)
 	RpSlotVersion tombstone;
 	Oid relid = open->map->relid;
 
-	return may->takes_shortcuts &&
+	return txn->stores_runs &&
 		   (may->has_worker_state ? open->plain && open->key_alone : open->only_stores) &&
-		   open->map->insert_lookups == 0 && !rp_displaced_may_be_in_table(relid) &&
+		   !rp_displaced_may_be_in_table(relid) && rp_displaced_awaiting(relid) == NIL &&
 		   rp_handlers_of(relid) == NULL &&
 		   (!may->has_worker_state || /* the apply worker looks for its tombstones */
 			!rp_keyindex_tombstone(relid, rp_key_hash(open->map, open->incoming), &tombstone));
@@ -121,7 +122,6 @@ bool
 rp_run_flush(RpApplyTransaction *txn)
 {
 	RpOpenRelation *open = run.open;
-	Bitmapset *met = NULL;
 	MemoryContext old;
 	RpOwner before;
 
@@ -131,8 +131,7 @@ rp_run_flush(RpApplyTransaction *txn)
 	txn->storing_run = true;
 	old = MemoryContextSwitchTo(run.memory);
 	rp_owner_begin(open->map->role, &before);
-	run_store(txn, open, &met);
-	run_reconsider(txn, open, met);
+	run_store(txn, open);
 	rp_owner_end(&before);
 	for (int i = 0; i < run.n; i++)
 		ExecClearTuple(open->run[i]);
@@ -153,11 +152,11 @@ rp_run_abort(void)
 }
 
 /*
- * Insert the rows into one index, and add those that meet another row to *met. In this order, the
- * pages stay in the processor's cache, and parallel workers seldom need the same index.
+ * Insert the rows into one index. In this order, the pages stay in the processor's cache, and
+ * parallel workers seldom need the same index.
  */
 static void
-index_fill(RpOpenRelation *open, int index, Bitmapset **met)
+index_fill(RpApplyTransaction *txn, RpOpenRelation *open, int index)
 {
 	ResultRelInfo one = *open->result;
 
@@ -172,92 +171,31 @@ index_fill(RpOpenRelation *open, int index, Bitmapset **met)
 		(void) rp_index_tuples_insert(&one, open->run[i], open->estate, false, true, &clash,
 									  open->arbiters, 0);
 		if (clash)
-			*met = bms_add_member(*met, i);
+			rp_apply_undo_write(txn);
 		ResetPerTupleExprContext(open->estate);
 	}
 }
 
-/*
- * Insert the rows into the table and its indexes. Rows whose key exists already are removed again
- * and returned in *met, by their number in the run.
- */
+/* Insert the rows into the table and its indexes. */
 static void
-run_store(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset **met)
+run_store(RpApplyTransaction *txn, RpOpenRelation *open)
 {
 	CommandId cid = GetCurrentCommandId(true);
-	int row = -1;
+	Oid relid = open->map->relid;
+	bool has_new_deletes;
 
 	Assert(open->only_stores);
 	open->estate->es_output_cid = cid;
 	table_multi_insert(open->rel, open->run, run.n, cid, 0, NULL);
 	for (int index = 0; index < open->result->ri_NumIndices; index++)
-		index_fill(open, index, met);
-	if (*met != NULL && !rp_apply_may(txn)->has_worker_state)
-		rp_apply_require_alone(txn);
+		index_fill(txn, open, index);
 	CommandCounterIncrement();
-	while ((row = bms_next_member(*met, row)) >= 0)
-		rp_row_delete(open, open->run[row]);
-	if (*met == NULL)
-		return;
-	rp_row_note_clash(open);
-	CommandCounterIncrement();
-}
-
-/*
- * Apply the rows whose key already existed the usual way. Compare the other rows with local deletes
- * that have become known meanwhile.
- */
-static void
-run_reconsider(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset *met)
-{
-	Oid relid = open->map->relid;
-	bool deletes = rp_apply_deletes_are_new(txn, relid);
-
-	if (!deletes && met == NULL)
-		return;
-	for (int i = 0; i < run.n; i++)
+	has_new_deletes = rp_apply_deletes_are_new(txn, relid);
+	for (int i = 0; has_new_deletes && i < run.n; i++)
 	{
-		if (!deletes && !bms_is_member(i, met))
-			continue;
 		rp_owner_next();
-		row_restore(open, open->run[i]);
-		if (bms_is_member(i, met))
-			rp_insert_again(txn, open);
-		else if (txn->notes_new_keys)
-			rp_new_key_note(txn, relid, rp_key_hash(open->map, open->incoming));
-		else
-			rp_insert_reconsider(txn, open, P2P_OP_INSERT, open->incoming);
+		slot_getallattrs(open->run[i]);
+		rp_new_key_note(txn, relid, rp_key_hash(open->map, open->run[i]));
 		CHECK_FOR_INTERRUPTS();
-	}
-	ExecClearTuple(open->local);
-	ExecClearTuple(open->incoming);
-	ExecClearTuple(open->store);
-}
-
-/*
- * Fill the slots of the relation as they were when this row came in, with its present place in the
- * table.
- */
-static void
-row_restore(RpOpenRelation *open, TupleTableSlot *row)
-{
-	TupleTableSlot *slots[] = {open->incoming, open->store};
-
-	slot_getallattrs(row);
-	for (size_t i = 0; i < lengthof(slots); i++)
-	{
-		ExecClearTuple(slots[i]);
-		memcpy(slots[i]->tts_values, row->tts_values, sizeof(Datum) * open->map->natts);
-		memcpy(slots[i]->tts_isnull, row->tts_isnull, sizeof(bool) * open->map->natts);
-		ExecStoreVirtualTuple(slots[i]);
-	}
-	open->store->tts_tid = row->tts_tid;
-	memset(open->unavailable, false, sizeof(bool) * open->map->natts);
-	for (int a = 0; a < open->map->natts; a++)
-		open->given[a] = false;
-	for (uint32 i = 0; i < open->map->remote.ncolumns; i++)
-	{
-		if (open->map->columns[i].attno >= 0)
-			open->given[open->map->columns[i].attno] = true;
 	}
 }

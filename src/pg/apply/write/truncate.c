@@ -3,7 +3,7 @@
  *	  Applies a TRUNCATE.
  *
  * If its origin had seen everything that is applied here, the tables are truncated. Otherwise only
- * the rows whose versions are not greater than that of the TRUNCATE are deleted. The rows are also
+ * the rows that do not overrule the TRUNCATE are deleted (versions/recall.h). The rows are also
  * deleted if a foreign key of another table refers to them, since the server refuses to truncate
  * then. The referencing table can be an unlogged table, for example, which the origin has truncated
  * and not sent. The deleted rows that the origin had not seen go to the conflict history
@@ -39,16 +39,19 @@
 #include "apply/write/lost_rows.h"
 #include "apply/write/truncate.h"
 #include "conflict/displaced.h"
+#include "conflict/stand_ins.h"
 #include "conflict/tracked.h"
 #include "node/progress/progress.h"
 #include "rights/owner.h"
 #include "rights/table_role.h"
+#include "rows/key_notes.h"
 #include "rows/row.h"
 #include "rows/triggers.h"
 #include "server/compat_tables.h"
 #include "server/table_files.h"
 #include "support/replica_trigger.h"
 #include "versions/key_index.h"
+#include "versions/recall.h"
 #include "versions/row_version.h"
 #include "versions/step.h"
 #include "wal/barrier.h"
@@ -58,6 +61,7 @@ static bool referencing_add(List **rels);
 static bool tables_truncate(List *rels, bool restart_sequences);
 static bool all_is_past(RpApplyTransaction *txn);
 static void truncate_by_version(RpApplyTransaction *txn, RpOpenRelation *open);
+static void displaced_truncate(RpApplyTransaction *txn, Oid relid);
 
 void
 rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
@@ -89,6 +93,7 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 		RpOpenRelation *open = rp_apply_relation_of(txn, lfirst(cell));
 		const RpTableHandlers *handlers = rp_handlers_of(open->map->relid);
 
+		rp_key_notes_shrink(open->rel);
 		if (!has_seen_all)
 			rp_lost_rows_before_truncate(txn, open);
 		if (handlers != NULL && handlers->tracked)
@@ -105,7 +110,7 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 
 		rp_keyindex_truncate(relid, &txn->slot_version);
 		if (handlers == NULL || !handlers->tracked)
-			rp_displaced_truncate(txn, relid);
+			displaced_truncate(txn, relid);
 	}
 	foreach(cell, rels)
 		table_close(lfirst(cell), NoLock);
@@ -261,7 +266,7 @@ all_is_past(RpApplyTransaction *txn)
 	return past;
 }
 
-/* Remove the rows whose version is not greater than the truncate's. The table is locked. */
+/* Remove the rows that do not survive the TRUNCATE. The table is locked. */
 static void
 truncate_by_version(RpApplyTransaction *txn, RpOpenRelation *open)
 {
@@ -274,11 +279,29 @@ truncate_by_version(RpApplyTransaction *txn, RpOpenRelation *open)
 		RpSlotVersion version;
 
 		CHECK_FOR_INTERRUPTS();
-		version = rp_row_version(txn, open, open->local);
-		if (rp_slot_version_compare(&version, &txn->slot_version) <= 0)
+		if (!rp_stand_in_original(txn, open, open->local, &version, NULL))
+			version = rp_row_version(txn, open, open->local);
+		if (!rp_row_survives_truncate(txn, open, version))
 			rp_row_delete(open, open->local);
 		rp_triggers_continue();
 	}
 	table_endscan(scan);
 	UnregisterSnapshot(snapshot);
+}
+
+static void
+displaced_truncate(RpApplyTransaction *txn, Oid relid)
+{
+	ListCell *cell;
+
+	if (!rp_displaced_may_be_in_table(relid))
+		return;
+	rp_displaced_truncate(txn, relid);
+	foreach(cell, rp_displaced_list(relid, NULL, INT_MAX))
+	{
+		const RpDisplacedRow *row = lfirst(cell);
+
+		if (!rp_recall_overrules(txn, &(RpRecallKey) {relid, row->hash, row->version}))
+			rp_displaced_forget(relid, row->hash);
+	}
 }

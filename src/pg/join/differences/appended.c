@@ -18,6 +18,7 @@
 
 #include "conflict/history.h"
 #include "join/differences/appended.h"
+#include "tables/replica_identity.h"
 #include "transfer/key_table.h"
 
 /* Return whether all local rows after the base still exist. If `removes`, save and delete them. */
@@ -50,19 +51,6 @@ later_rows_visit(const RpSince *since, RpOpenRelation *open, Snapshot snapshot, 
 	return missing == 0;
 }
 
-static bool
-has_constraint_index(const RpOpenRelation *open)
-{
-	for (int i = 0; i < open->result->ri_NumIndices; i++)
-	{
-		Form_pg_index index = open->result->ri_IndexRelationDescs[i]->rd_index;
-
-		if (index->indisunique || index->indisexclusion)
-			return true;
-	}
-	return false;
-}
-
 bool
 rp_appended_copy(const RpSince *since, uint64 *rows)
 {
@@ -76,7 +64,7 @@ rp_appended_copy(const RpSince *since, uint64 *rows)
 	open = rp_since_open(since);
 	snapshot = RegisterSnapshot(GetLatestSnapshot());
 	done = (since->written.appended == 0 || rp_join_can_delete(open->rel)) &&
-		   !has_constraint_index(open) && later_rows_visit(since, open, snapshot, false) &&
+		   !rp_has_constraint_index(open->rel) && later_rows_visit(since, open, snapshot, false) &&
 		   rp_since_rows_copy(since, P2P_COPY_APPENDED_ROWS, open->rel) == since->growth &&
 		   later_rows_visit(since, open, snapshot, true);
 	UnregisterSnapshot(snapshot);

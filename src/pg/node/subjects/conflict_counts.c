@@ -56,6 +56,7 @@ PG_FUNCTION_INFO_V1(rp_get_stat_conflicts);
 
 /* Conflicts of the running transaction, in TopMemoryContext, and the node that counts them. */
 static RpConflictCount *pending = NULL;
+static int64 pending_losses = 0;
 static int npending = 0;
 static int max_pending = 0;
 static RpNode *counting_node = NULL;
@@ -83,11 +84,12 @@ rp_conflict_counts_open(RpNode *node)
 }
 
 void
-rp_conflict_count(RpNode *node, Oid relation, const char *type)
+rp_conflict_count(RpNode *node, Oid relation, const char *type, bool is_loss)
 {
 	TimestampTz now = GetCurrentTimestamp();
 
 	rp_conflict_counts_open(node);
+	pending_losses += is_loss;
 	for (int i = 0; i < npending; i++)
 	{
 		if (pending[i].relation == relation && strcmp(pending[i].type, type) == 0)
@@ -126,9 +128,11 @@ counts_xact_event(XactEvent event, void *arg)
 		LWLockAcquire(&counting_node->conflict_counts->lock, LW_EXCLUSIVE);
 		for (int i = 0; i < npending; i++)
 			entry_add(counts, &pending[i]);
+		counts->losses += pending_losses;
 		LWLockRelease(&counting_node->conflict_counts->lock);
 	}
 	npending = 0;
+	pending_losses = 0;
 }
 
 /*
@@ -175,7 +179,18 @@ entry_add(RpConflictCounts *counts, const RpConflictCount *more)
 }
 
 int64
-rp_conflicts_total(RpNode *node, bool skipped)
+rp_conflict_losses(RpNode *node)
+{
+	int64 losses;
+
+	LWLockAcquire(&node->conflict_counts->lock, LW_SHARED);
+	losses = node->conflict_counts->losses;
+	LWLockRelease(&node->conflict_counts->lock);
+	return losses;
+}
+
+int64
+rp_conflicts_skipped(RpNode *node)
 {
 	const RpConflictCounts *counts = node->conflict_counts;
 	int64 total = 0;
@@ -183,11 +198,9 @@ rp_conflicts_total(RpNode *node, bool skipped)
 	LWLockAcquire(&node->conflict_counts->lock, LW_SHARED);
 	for (int i = 0; i < counts->n; i++)
 	{
-		if ((strcmp(counts->entries[i].type, "skipped") == 0) == skipped)
+		if (strcmp(counts->entries[i].type, "skipped") == 0)
 			total += counts->entries[i].count;
 	}
-	if (!counts->loaded)
-		total = -1;
 	LWLockRelease(&node->conflict_counts->lock);
 	return total;
 }
@@ -373,6 +386,7 @@ void
 rp_conflict_counts_reset(RpConflictCounts *counts)
 {
 	LWLockAcquire(&counts->lock, LW_EXCLUSIVE);
+	counts->losses = 0;
 	counts->n = 0;
 	counts->stats_reset = GetCurrentTimestamp();
 	LWLockRelease(&counts->lock);

@@ -35,7 +35,8 @@ typedef struct RpConflictCounts
 {
 	LWLock lock;
 	TimestampTz stats_reset;
-	bool loaded; /* the counters saved by the last shutdown have been added */
+	bool loaded;  /* the counters saved by the last shutdown have been added */
+	int64 losses; /* conflicts in which a write has lost, since the server has started */
 	int n;
 	RpConflictCount entries[RP_CONFLICT_COUNTS + RP_CONFLICT_OTHERS];
 } RpConflictCounts;
@@ -52,13 +53,11 @@ void rp_conflict_counts_open(RpNode *node);
  * Count one conflict in `relation`, provided that the current transaction commits. `type` is the
  * conflict type as stat_conflicts shows it. Only the apply worker calls this.
  */
-void rp_conflict_count(RpNode *node, Oid relation, const char *type);
-/*
- * Return the number of conflicts in all tables since stats_reset. If `skipped` is true, return the
- * number of skipped changes instead. Return -1 if the counters of the last shutdown are not loaded
- * yet.
- */
-int64 rp_conflicts_total(RpNode *node, bool skipped);
+void rp_conflict_count(RpNode *node, Oid relation, const char *type, bool is_loss);
+/* Return RpConflictCounts.losses. */
+int64 rp_conflict_losses(RpNode *node);
+/* Return the number of skipped changes since stats_reset. */
+int64 rp_conflicts_skipped(RpNode *node);
 /*
  * Remove the conflict counters of dropped tables. Only the apply worker calls this, in a
  * transaction.

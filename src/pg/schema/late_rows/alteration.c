@@ -164,12 +164,17 @@ column_dropped(const Table *table, const RpColumn *column)
 	table->alteration->changes_key |= column->key > 0;
 }
 
+/* Note what the USING of a column needs. Return whether it has one. */
 static bool
-using_is_unrepeatable(const Table *table, const RpColumn *column)
+using_note(const Table *table, const RpColumn *column)
 {
 	const RpUsing *using = rp_using_read(table->command, &table->before, column);
 
-	return using != NULL && !using->is_repeatable;
+	if (using == NULL)
+		return false;
+	table->alteration->is_unrepeatable |= !using->is_repeatable;
+	table->alteration->mixes_columns |= using->inputs != NIL;
+	return true;
 }
 
 /* ALTER TABLE renames nothing, so a column is the same one if it has its name and number. */
@@ -189,9 +194,10 @@ table_compare(const Table *table)
 
 		if (new == NULL || new->number != old->number)
 			column_dropped(table, old);
-		else /* nodes do not send generated columns */
-			alteration->is_unrepeatable |=
-				(old->computed && !new->computed) || using_is_unrepeatable(table, old);
+		else if (old->computed && !new->computed) /* nodes do not send generated columns */
+			alteration->is_unrepeatable = true;
+		else
+			(void) using_note(table, old);
 	}
 	for (uint64 i = 0; i < table->now.n && alteration->rewrites; i++)
 	{
@@ -262,10 +268,8 @@ static void
 conversion_foresee(const Table *table, const RpColumn *column, Oid type)
 {
 	RpAlteration *alteration = table->alteration;
-	const RpUsing *using = rp_using_read(table->command, &table->before, column);
 
-	alteration->is_unrepeatable |= using != NULL && !using->is_repeatable;
-	alteration->rewrites |= using != NULL || !IsBinaryCoercible(column->type.id, type);
+	alteration->rewrites |= using_note(table, column) || !IsBinaryCoercible(column->type.id, type);
 }
 
 static void

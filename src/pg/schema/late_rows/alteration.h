@@ -16,6 +16,7 @@ typedef struct RpAlteration
 	bool rewrites;        /* its rows get a new xmin */
 	bool adds_varying;    /* they get a column whose values differ for each row or node */
 	bool is_unrepeatable; /* the old form of a row does not determine the new one */
+	bool mixes_columns;   /* a USING reads another column than its own */
 	bool had_key;
 	bool changes_key;
 	bool drops_key_column;

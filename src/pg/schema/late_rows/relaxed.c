@@ -7,6 +7,9 @@
  * earlier: a command that adds a primary key fails until it is valid, and another late row can
  * relax it again.
  *
+ * A foreign key that apply enforces does not wait: its orphans are displaced, and it is valid again
+ * in the same transaction.
+ *
  * Called by relax.c, and by the apply worker.
  */
 #include "postgres.h"
@@ -25,6 +28,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "conflict/orphans.h"
 #include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "query/constraint.h"
@@ -153,6 +157,77 @@ not_null_restore(Oid relation, const char *constraint, const char *column)
 	rp_proofs_check_not_null(find_all_inheritors(relation, NoLock, NULL), before);
 }
 
+/* Validate a relaxed constraint, and forget it. */
+static void
+constraint_validate(Oid relation, const char *constraint, const char *column)
+{
+	RpArg args[] = {rp_arg_oid(relation), rp_arg_name(constraint)};
+	const FormData_pg_constraint *row = rp_constraint_find(relation, constraint);
+
+	/* a later command can have made it NOT ENFORCED */
+	if (row != NULL && rp_constraint_is_enforced(row))
+		rp_relaxed_table_alter(relation,
+							   psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)),
+							   row->confrelid);
+	if (column[0] != '\0')
+		not_null_restore(relation, constraint, column);
+	(void) rp_catalog_execute("DELETE FROM replp2p.relaxed_constraints"
+							  " WHERE relation = $1 AND constraint_name = $2",
+							  SPI_OK_DELETE, args, lengthof(args));
+}
+
+static bool
+is_relaxed(const RpForeignKey *key)
+{
+	RpArg args[] = {rp_arg_oid(key->tables[RP_CHILD]), rp_arg_name(NameStr(key->name))};
+
+	return rp_catalog_execute("SELECT FROM replp2p.relaxed_constraints"
+							  " WHERE relation = $1 AND constraint_name = $2",
+							  SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
+void
+rp_relaxed_keys_enforce(RpApplyTransaction *txn, Oid table)
+{
+	const ListCell *cell;
+
+	CommandCounterIncrement();
+	foreach(cell, rp_foreign_keys(table))
+	{
+		RpForeignKey key = *(RpForeignKey *) lfirst(cell);
+
+		/* that of a partitioned table can be valid without a check */
+		if (!key.can_be_enforced ||
+			!(key.is_valid ? get_rel_relkind(key.tables[RP_CHILD]) == RELKIND_PARTITIONED_TABLE
+						   : is_relaxed(&key)))
+			continue;
+		key.enforcement = RP_KEY_ENFORCED;
+		rp_orphans_displace_all(txn, &key);
+		if (!key.is_valid)
+			constraint_validate(key.tables[RP_CHILD], NameStr(key.name), "");
+		CommandCounterIncrement();
+	}
+}
+
+void
+rp_detached_children_displace(RpApplyTransaction *txn, Oid table, Oid partition)
+{
+	const List *leaves = find_all_inheritors(partition, NoLock, NULL);
+	const ListCell *cell;
+
+	foreach(cell, rp_foreign_keys(table))
+	{
+		RpForeignKey key = *(RpForeignKey *) lfirst(cell);
+
+		if (key.enforcement != RP_KEY_ENFORCED || list_member_oid(leaves, key.tables[RP_PARENT]))
+			continue;
+		key.leaves[RP_PARENT] = list_difference_oid(key.leaves[RP_PARENT], leaves);
+		if (list_length(key.leaves[RP_PARENT]) <
+			list_length(((RpForeignKey *) lfirst(cell))->leaves[RP_PARENT]))
+			rp_orphans_displace_all(txn, &key);
+	}
+}
+
 /*
  * Try to validate one constraint. Rows that violate it, or a lock of a client, leave it as it is.
  */
@@ -163,26 +238,13 @@ restore(Oid relation, const char *constraint, const char *column)
 
 	PG_TRY();
 	{
-		RpArg args[] = {rp_arg_oid(relation), rp_arg_name(constraint)};
-		const FormData_pg_constraint *row;
-
 		SetCurrentStatementStartTimestamp();
 		StartTransactionCommand();
 		PushActiveSnapshot(GetTransactionSnapshot());
 		pgstat_report_activity(STATE_RUNNING, /* for health() */
 							   psprintf("ALTER TABLE %s VALIDATE CONSTRAINT %s",
 										get_rel_name(relation), quote_identifier(constraint)));
-		row = rp_constraint_find(relation, constraint);
-		/* a later command can have made it NOT ENFORCED */
-		if (row != NULL && rp_constraint_is_enforced(row))
-			rp_relaxed_table_alter(relation,
-								   psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)),
-								   row->confrelid);
-		if (column[0] != '\0')
-			not_null_restore(relation, constraint, column);
-		(void) rp_catalog_execute("DELETE FROM replp2p.relaxed_constraints"
-								  " WHERE relation = $1 AND constraint_name = $2",
-								  SPI_OK_DELETE, args, lengthof(args));
+		constraint_validate(relation, constraint, column);
 		PopActiveSnapshot();
 		CommitTransactionCommand();
 	}

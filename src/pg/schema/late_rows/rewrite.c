@@ -8,7 +8,8 @@
  *
  * A rewrite gives the rows a new xmin, by which apply cannot find their versions any more. It finds
  * these in the logs instead (translate.c). That is not possible where versions are kept in other
- * ways: in tables with conflict handlers, merges or displaced rows.
+ * ways: in tables with conflict handlers or merges. Displaced rows are converted column by column
+ * (conflict/stored_rows.c), and nobody sends values for them.
  *
  * For all other commands, see send/reload.c.
  */
@@ -18,6 +19,7 @@
 #include "catalog/pg_type.h"
 #include "utils/lsyscache.h"
 
+#include "conflict/handlers_catalog.h"
 #include "query/catalog.h"
 #include "schema/late_rows/rewrite.h"
 #include "sequences/fill.h"
@@ -30,6 +32,10 @@
 #define RECENT_CHANGES \
 	"SELECT FROM replp2p.table_changes WHERE relation = $1 AND position > ALL" \
 	" (SELECT position FROM replp2p.table_changes WHERE relation = $1 AND change = 'l')"
+
+/* SQL: the conflict handler and the merges of table $1. */
+#define TRACKING_SETTINGS \
+	"SELECT FROM replp2p.table_handlers WHERE relation = $1 AND " RP_SETTING_IS_TRACKED
 
 /* Return whether other nodes may have yet to send values of a new column. */
 static bool
@@ -64,6 +70,17 @@ are_in_former_key(Oid table, const List *columns)
 			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
+/* Return whether a table has versions outside of it that cannot follow a rewrite. */
+static bool
+has_unconvertible_versions(const RpAlteration *alteration)
+{
+	RpArg arg = rp_arg_oid(alteration->table);
+
+	if (alteration->adds_varying || alteration->mixes_columns)
+		return rp_table_has_other_versions(alteration->table);
+	return rp_catalog_execute(TRACKING_SETTINGS, SPI_OK_SELECT, &arg, 1) > 0;
+}
+
 RpRowsNeed
 rp_alteration_need(const RpAlteration *alteration)
 {
@@ -73,7 +90,7 @@ rp_alteration_need(const RpAlteration *alteration)
 		(alteration->adds_varying &&
 		 (!alteration->had_key || alteration->changes_key || !rp_fill_fits() ||
 		  rp_led_shared() != NIL || rp_table_aside(table) != RP_NOT_ASIDE)) ||
-		(alteration->rewrites && rp_table_has_other_versions(table)))
+		(alteration->rewrites && has_unconvertible_versions(alteration)))
 		return RP_NEEDS_RELOAD;
 	if (alteration->changes_key && has_provisional_values(table))
 		return RP_NEEDS_FINAL_VALUES;
@@ -105,8 +122,8 @@ rp_rewrite_refuse_key(Oid relid)
 					   get_rel_name(relid)),
 				errdetail("The table has a conflict handler, a column merge or displaced rows, "
 						  "which refer to its rows by the key."),
-				errhint("Set conflict handler last_writer_wins, remove the merges, and delete the "
-						"displaced rows. Then replace the key."));
+				errhint("Set conflict handler by_statement, remove the merges, and discard the "
+						"displaced rows with replp2p.discard_displaced(). Then replace the key."));
 }
 
 bool
@@ -114,8 +131,7 @@ rp_table_has_other_versions(Oid relid)
 {
 	RpArg args[] = {rp_arg_oid(relid)};
 
-	return rp_catalog_execute("SELECT FROM replp2p.table_handlers"
-							  " WHERE relation = $1 AND setting NOT IN ('last_writer_wins', 'none')"
+	return rp_catalog_execute(TRACKING_SETTINGS
 							  " UNION ALL SELECT FROM replp2p.displaced_rows WHERE relation = $1",
 							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }

@@ -137,13 +137,11 @@ checks_compare(Note *note)
 {
 	const ListCell *cell;
 
-	foreach(cell, rp_catalog_oids("SELECT DISTINCT relation FROM replp2p.table_handlers"
-								  " WHERE setting = 'by_column'"))
+	foreach(cell, note->command->relations)
 	{
 		RpColumn table = {.relation = lfirst_oid(cell)};
 
-		if (list_member_oid(note->command->relations, table.relation) &&
-			get_rel_relkind(table.relation) == RELKIND_RELATION &&
+		if (get_rel_relkind(table.relation) == RELKIND_RELATION &&
 			!equal(rp_table_checks(table.relation, note->command->before),
 				   rp_table_checks(table.relation, GetCurrentCommandId(false))))
 			change_insert(note, RP_TABLE_CHECKED, &table, "", NULL, true);

@@ -54,7 +54,7 @@
 #define RP_TABLE_ATTACHED 'p'
 /* It also had rows before the transaction that has attached it. */
 #define RP_ROWS_ATTACHED 'q'
-/* A table with the handler by_column has got or lost a CHECK constraint. */
+/* The table has got or lost a CHECK constraint. */
 #define RP_TABLE_CHECKED 'c'
 
 /*

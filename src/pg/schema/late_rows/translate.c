@@ -56,6 +56,7 @@
 #include "access/xact.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
+#include "common/hashfn.h"
 #include "storage/lmgr.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -82,6 +83,7 @@
 #include "tables/excluded.h"
 #include "tables/replicated.h"
 #include "versions/key_index.h"
+#include "versions/key_versions.h"
 #include "versions/log_pass.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"
@@ -219,6 +221,20 @@ changes_load(void)
 	PG_END_TRY();
 }
 
+/* A reset of all caches reads the same changes again. That must not cost a pass over the logs. */
+static void
+key_versions_check(void)
+{
+	static uint64 known = 0;
+	uint64 hash = 0;
+
+	for (int i = 0; i < nchanges; i++)
+		hash = hash_combine64(hash_combine64(hash, (uint64) changes[i].position), changes[i].seq);
+	if (hash != known)
+		rp_key_versions_invalidate();
+	known = hash;
+}
+
 /* Replace the changes in memory by those in the table. */
 static void
 changes_read(void)
@@ -248,6 +264,7 @@ changes_read(void)
 	tables_group(reading.count);
 	nchanges = reading.count;
 	rp_catalog_close(&catalog);
+	key_versions_check();
 	has_forget_at = false;
 	indexed_in = InvalidTransactionId;
 	keys_known = nchanges == 0;

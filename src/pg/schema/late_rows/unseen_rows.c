@@ -1,8 +1,12 @@
 /*
  * unseen_rows.c
- *	  Refuses to validate a constraint while displaced rows could violate it.
+ *	  Validates a new constraint for the displaced rows of its table.
  *
- * The server does not see displaced rows, and nothing checks them when they come back.
+ * The server does not see displaced rows, and nothing checks them when they come back. So they are
+ * checked here (misfits.c). If one violates the constraint, the origin discards it, provided that
+ * the command changes no column: other nodes apply the delete before the command. Otherwise the
+ * command is refused. So is one whose rows cannot be checked, because it also changes a type, or
+ * changes a domain.
  *
  * Called by refusals.c on the origin. Another node can have displaced a row meanwhile, so receive.c
  * calls this, too. There the error lets relax.c relax the constraint, where that is possible.
@@ -22,8 +26,10 @@
 #include "query/constraint.h"
 #include "rights/owner.h"
 #include "schema/late_rows/domain_rows.h"
+#include "schema/late_rows/misfits.h"
 #include "schema/late_rows/unseen_rows.h"
 #include "server/compat_constraints.h"
+#include "server/compat_version.h"
 #include "support/attempt.h"
 #include "support/scratch.h"
 
@@ -130,14 +136,89 @@ rp_unseen_rows_find(const Node *statement, const List *narrowed)
 	return unseen;
 }
 
-void
-rp_unseen_rows_refuse(const List *tables)
+pg_noreturn static void
+displaced_refuse(Oid table)
 {
-	if (tables != NIL)
-		ereport(ERROR, errcode(RP_ROWS_ARE_INCOMPLETE),
-				errmsg("cannot validate a constraint while table \"%s\" has displaced rows",
-					   get_rel_name(linitial_oid(tables))),
-				errhint("Resolve the rows in replp2p.displaced first."));
+	ereport(ERROR, errcode(RP_ROWS_ARE_INCOMPLETE),
+			errmsg("cannot validate a constraint while table \"%s\" has displaced rows",
+				   get_rel_name(table)),
+			errhint("Resolve the rows in replp2p.displaced first: see replp2p.lost_work, or call "
+					"replp2p.discard_displaced()."));
+}
+
+/* Return whether the displaced rows still have the types that their table has after a command. */
+static bool
+keeps_types(const Node *statement)
+{
+	const ListCell *cell;
+
+	foreach(cell, IsA(statement, AlterTableStmt) ? ((const AlterTableStmt *) statement)->cmds : NIL)
+	{
+		if (rp_part_demand(lfirst(cell)) == RP_DEMANDS_TYPE)
+			return false;
+	}
+	return !IsA(statement, AlterDomainStmt);
+}
+
+/* Return whether a command leaves the columns, the key and the partitions as they are. */
+static bool
+only_constrains(const Node *statement)
+{
+	const ListCell *cell;
+
+	if (!IsA(statement, AlterTableStmt))
+		return false;
+	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
+	{
+		const AlterTableCmd *part = lfirst(cell);
+		RpDemand demand = rp_part_demand(part);
+
+		if (demand == RP_DEMANDS_CONSTRAINT
+				? castNode(Constraint, part->def)->contype == CONSTR_PRIMARY
+				: demand != RP_DEMANDS_NOT_NULL && demand != RP_DEMANDS_VALID &&
+					  demand != RP_DEMANDS_ENFORCED && part->subtype != AT_ColumnDefault)
+			return false;
+	}
+	return true;
+}
+
+static void
+tables_resolve(const Node *statement, const List *tables, RpMisfitRule rule)
+{
+	const ListCell *cell;
+
+	foreach(cell, tables)
+	{
+		if (!keeps_types(statement) || !rp_misfits_resolve(lfirst_oid(cell), rule))
+			displaced_refuse(lfirst_oid(cell));
+	}
+}
+
+void
+rp_unseen_rows_resolve(const Node *statement, const RpUnseenRows *unseen)
+{
+	tables_resolve(statement, list_union_oid(unseen->by_check, unseen->by_value),
+				   only_constrains(statement) ? RP_MISFITS_DISCARD : RP_MISFITS_OF_ALL);
+}
+
+void
+rp_unseen_rows_check_converted(const Node *statement, const List *tables)
+{
+	const ListCell *cell;
+
+	if (!IsA(statement, AlterTableStmt) || keeps_types(statement))
+		return;
+	foreach(cell, displaced_among(tables))
+	{
+		if (!rp_misfits_resolve(lfirst_oid(cell), RP_MISFITS_OF_ALL))
+			displaced_refuse(lfirst_oid(cell));
+	}
+}
+
+void
+rp_unseen_rows_check_conditions(const Node *statement, const List *tables)
+{
+	tables_resolve(statement, tables, RP_MISFITS_OF_CHECKS);
 }
 
 /* Return whether a displaced row satisfies NOT NULL and the partition bound of its table. */
@@ -186,6 +267,6 @@ rp_unseen_rows_check(const List *tables)
 	foreach(cell, tables)
 	{
 		if (!rows_fit(lfirst_oid(cell)))
-			rp_unseen_rows_refuse(list_make1_oid(lfirst_oid(cell)));
+			displaced_refuse(lfirst_oid(cell));
 	}
 }

@@ -1,6 +1,6 @@
 /*
  * unseen_rows.h
- *	  Refuses to validate a constraint while displaced rows could violate it.
+ *	  Validates a new constraint for the displaced rows of its table.
  */
 #ifndef RP_SCHEMA_LATE_ROWS_UNSEEN_ROWS_H
 #define RP_SCHEMA_LATE_ROWS_UNSEEN_ROWS_H
@@ -18,8 +18,12 @@ typedef struct RpUnseenRows
 
 /* Find these tables, under the settings of the command. `narrowed`: see proofs.h. */
 RpUnseenRows rp_unseen_rows_find(const Node *statement, const List *narrowed);
-/* ERROR unless the list is empty. */
-void rp_unseen_rows_refuse(const List *tables);
+/* On the origin: discard the displaced rows that violate a constraint, or raise an ERROR. */
+void rp_unseen_rows_resolve(const Node *statement, const RpUnseenRows *unseen);
+/* On the origin: ERROR if a command has converted a displaced row into one that is not allowed. */
+void rp_unseen_rows_check_converted(const Node *statement, const List *tables);
+/* In apply: ERROR if a displaced row of these tables may violate a CHECK. */
+void rp_unseen_rows_check_conditions(const Node *statement, const List *tables);
 /* In apply: ERROR if a displaced row of these tables violates NOT NULL or a partition bound. */
 void rp_unseen_rows_check(const List *tables);
 

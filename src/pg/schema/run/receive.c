@@ -31,6 +31,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/namespace.h"
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "utils/backend_status.h"
@@ -47,6 +48,7 @@
 #include "schema/late_rows/partitions.h"
 #include "schema/late_rows/proofs.h"
 #include "schema/late_rows/relax.h"
+#include "schema/late_rows/relaxed.h"
 #include "schema/late_rows/rewrite.h"
 #include "schema/late_rows/table_changes.h"
 #include "schema/late_rows/unseen_rows.h"
@@ -401,12 +403,32 @@ command_run_checked(RpSchemaEntry *entry, RpTouched *touched, List **narrowed)
 	rp_schema_entry_run(entry, touched);
 	*narrowed = rp_narrowed_partitions(touched->inheriting);
 	unseen = unseen_rows_find(entry, *narrowed);
-	rp_unseen_rows_refuse(unseen.by_check);
+	rp_unseen_rows_check_conditions(entry->raw->stmt, unseen.by_check);
 	rp_proofs_check_bounds(*narrowed);
 	if (IsA(entry->raw->stmt, AlterTableStmt))
 		rp_proofs_check_not_null(touched->relations, before);
 	rp_rewrite_refuse_local_rows(touched->unlogged);
 	return unseen;
+}
+
+/* Prepare an ALTER TABLE for rows that it does not allow. Returns as rp_relax_command() does. */
+static List *
+command_relax(RpApplyTransaction *txn, RpSchemaEntry *entry, Oid *table)
+{
+	AlterTableStmt *statement = castNode(AlterTableStmt, entry->raw->stmt);
+	const AlterTableCmd *first = linitial(statement->cmds);
+
+	*table = rp_command_table(entry->raw->stmt, &entry->context, AccessExclusiveLock);
+	if (first->subtype == AT_DetachPartition)
+	{
+		RpOwner before;
+		int level = rp_exec_context_begin(&entry->context, NULL, &before);
+		Oid partition = RangeVarGetRelid(castNode(PartitionCmd, first->def)->name, NoLock, false);
+
+		rp_exec_context_end(level, &before);
+		rp_detached_children_displace(txn, *table, partition);
+	}
+	return rp_relax_command(statement, *table);
 }
 
 /*
@@ -424,6 +446,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 	RpUnseenRows unseen;
 	RpTakenRows *taken = NULL;
 	List *keys = NIL;
+	Oid relaxed = InvalidOid;
 	RpCatalog catalog;
 
 	error_context_stack = &callback;
@@ -442,9 +465,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 	if (remedy == MOVE)
 		taken = rp_partition_rows_take(entry);
 	if (remedy == RELAX)
-		keys = rp_relax_command(castNode(AlterTableStmt, entry->raw->stmt),
-								rp_command_table(entry->raw->stmt, &entry->context,
-												 AccessExclusiveLock));
+		keys = command_relax(txn, entry, &relaxed);
 	unseen = command_run_checked(entry, &touched, &done.narrowed);
 	rp_relax_end(entry->raw->stmt, &touched);
 	if (remedy == RELAX)
@@ -459,6 +480,8 @@ command_apply(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 								 &volatile_columns);
 	owed_values_note(txn, volatile_columns);
 	rp_catalog_close(&catalog);
+	if (remedy == RELAX)
+		rp_relaxed_keys_enforce(txn, relaxed);
 	rp_unseen_rows_check(unseen.by_value);
 	error_context_stack = callback.previous;
 }

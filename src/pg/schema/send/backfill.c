@@ -8,8 +8,8 @@
  *	  UPDATE account SET email = lower(mail);		the backfill
  *	  ALTER TABLE account DROP mail;
  *
- * Suppose that another node updates account.seen before it has applied the backfill. Its row wins
- * as a whole, with NULL in email, and the address is gone on all nodes. So two kinds of
+ * Suppose that another node updates account.seen before it has applied the backfill. Its row can
+ * win as a whole, with NULL in email, and the address is gone on all nodes. So two kinds of
  * transactions close a table before they write it:
  *
  *	  - one that has changed the schema, for each update or delete;

@@ -31,6 +31,7 @@
 #include "schema/definitions.h"
 #include "schema/late_rows/proofs.h"
 #include "schema/late_rows/table_changes.h"
+#include "schema/late_rows/unseen_rows.h"
 #include "schema/roles/identities.h"
 #include "schema/send/outgoing.h"
 #include "schema/turn/lock.h"
@@ -198,6 +199,7 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 		rp_values_send_all(((RpColumn *) lfirst(cell))->relation,
 						   ((RpColumn *) lfirst(cell))->number);
 	rp_catalog_close(&catalog);
+	rp_unseen_rows_check_converted(command->statement, touched->relations);
 	foreach(cell, command->reloaded)
 		rp_values_send_all(lfirst_oid(cell), RP_WHOLE_ROWS);
 }

@@ -28,6 +28,7 @@
 
 #include "conflict/handler_function.h"
 #include "conflict/rules.h"
+#include "node/status/protocol.h"
 #include "query/catalog.h"
 #include "schema/late_rows/columns.h"
 #include "schema/send/partition_rules.h"
@@ -198,7 +199,9 @@ shared_rules(const RpRules *rules, Oid partition, const List *tree)
 static void
 functions_forget(RpRules *rules, Oid detached)
 {
-	static const RpRule plain = {.setting = "last_writer_wins"};
+	RpRule plain = rp_protocol_group(rules->node) >= P2P_PROTOCOL_SHAPES
+					   ? (RpRule) {.setting = "by_statement"}
+					   : (RpRule) {.setting = "last_writer_wins"};
 	ListCell *cell;
 
 	foreach(cell, rp_rule_tree(detached, NoLock))
@@ -209,8 +212,8 @@ functions_forget(RpRules *rules, Oid detached)
 			OidIsValid(rp_handler_function_named(handler->function, lfirst_oid(cell))))
 			continue;
 		ereport(NOTICE,
-				errmsg("table \"%s\" now has the conflict handler last_writer_wins",
-					   get_rel_name(lfirst_oid(cell))),
+				errmsg("table \"%s\" now has the conflict handler %s",
+					   get_rel_name(lfirst_oid(cell)), plain.setting),
 				errdetail("Function %s does not take its rows.", handler->function));
 		(void) rp_rule_set(rules, lfirst_oid(cell), &plain, InvalidOid);
 	}

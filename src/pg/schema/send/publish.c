@@ -76,6 +76,7 @@
 #include "schema/closure/own_closure.h"
 #include "schema/command.h"
 #include "schema/exec_context.h"
+#include "schema/exemptions.h"
 #include "schema/late_rows/relax.h"
 #include "schema/late_rows/rewrite.h"
 #include "schema/late_rows/table_changes.h"
@@ -672,6 +673,8 @@ command_send(RpOutgoing *command)
 		key_indexes_follow(command, has_committed);
 		rules_follow(command);
 	}
+	if (is_for_group && IsA(command->statement, AlterTableStmt))
+		rp_exemptions_follow((AlterTableStmt *) command->statement, touched->relations);
 	if (has_committed)
 		PopActiveSnapshot();
 }

@@ -80,7 +80,7 @@ constraints_check(const Node *statement, const RpTouched *touched, CommandId bef
 	RpUnseenRows unseen = rp_unseen_rows_find(statement, narrowed);
 	ListCell *cell;
 
-	rp_unseen_rows_refuse(list_concat(unseen.by_check, unseen.by_value));
+	rp_unseen_rows_resolve(statement, &unseen);
 	rp_proofs_check_bounds(narrowed);
 	if (IsA(statement, AlterTableStmt))
 		rp_proofs_check_not_null(touched->relations, before);

@@ -212,8 +212,8 @@ rows_required(Oid table)
 				errmsg("cannot rewrite table \"%s\" while it has displaced rows",
 					   get_rel_name(table)),
 				errdetail("The command would not see these rows."),
-				errhint("See the view replp2p.displaced. A row returns when the row that displaces "
-						"it gets another value."));
+				errhint("Resolve the rows in replp2p.displaced first: see replp2p.lost_work, or "
+						"call replp2p.discard_displaced()."));
 }
 
 /* Drain the tables that other nodes can write. A late row may be displaced, so check afterwards. */
