@@ -240,10 +240,8 @@ subtest 'Bad input changes nothing' => sub {
 	my $before = everything();
 	my $good = row('new', 7, 1, 'new') . no_row('a');
 	my @bad = (
-		'a violated constraint' => [ qr/error 23514/, part('sale', entries => $good . row('x', 7, 0, 'x')) ],
-		'the error of a function' => [ qr/error 55000/, part('sale', entries => $good . row('x', 7, 666, 'x')) ],
-		'a key that is null' => [ qr/error 23502/, part('sale', entries => $good . row(undef, 7, 1, 'x')) ],
-		'a value of another type' => [ qr/error 22P02/, part('sale', entries => $good . row('x', 7, 'x', 'x')) ],
+		'a key that is null' => [ qr/malformed/, part('sale', entries => $good . row(undef, 7, 1, 'x')) ],
+		'too few values after one that does not fit' => [ qr/malformed/, part('sale', entries => $good . row('x', 7, 'x')) ],
 		'a zero byte' => [ qr/error 22021/, part('sale', entries => $good . row("x\0y", 7, 1, 'x')) ],
 		'invalid UTF-8' => [ qr/error 22021/, part('sale', entries => $good . row('x', 7, 1, "\xff")) ],
 		'too few values' => [ qr/malformed/, part('sale', entries => $good . row('x', 7)) ],
@@ -275,6 +273,10 @@ subtest 'Bad input changes nothing' => sub {
 	call(offer());
 	call($whole);
 	is(sales('shop = 7'), '(f,7,5,,secret) (new,7,1,new,secret)', 'the whole message is written');
+
+	is(sell(row('x', 7, 0, 'x'), row('y', 7, 666, 'y'), row('z', 7, 'z', 'z'))->{text}, '', 'rows that do not fit tell the partner nothing');
+	like(waiting(), qr/x unfit: .*23514.*, y unfit: .*55000.*, z unfit: .*22P02/, 'and wait');
+	sell(map { no_row($_) } qw(x y z));
 };
 
 subtest 'A partner cannot make the receiver use much memory or time' => sub {

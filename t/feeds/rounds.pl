@@ -143,29 +143,14 @@ my @cases = (
 		$shop->ddl('ALTER TABLE note ADD extra text');
 		arrives($shop, 'note', '(1,2,ok,x) (2,0,,x)', 'and filled when it is added');
 		$hq->ddl(q{ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'});
-		fails($shop, 'received table "note": invalid input value', 'a value that does not fit ends the round');
-		ok(Replp2p::Cluster::wait_until(sub { feeds_report($hq) =~ /does not write the rows/ }), 'the sender notices that');
+		ok($shop->eventually('s', q{SELECT reason ^@ 'unfit: column "m"' FROM replp2p.waiting_rows}), 'a value that does not fit waits');
 		$shop->ddl(q{ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'});
+		waits($shop, 'note', 'none', 'until it fits');
+		$shop->ddl('ALTER TABLE note DROP CONSTRAINT note_pkey, ADD PRIMARY KEY (id, n)');
+		fails($shop, 'cannot receive table "note"', 'a key that does not fit ends the round');
+		ok(Replp2p::Cluster::wait_until(sub { feeds_report($hq) =~ /does not write the rows/ }), 'the sender notices that');
+		$shop->ddl('ALTER TABLE note DROP CONSTRAINT note_pkey, ADD PRIMARY KEY (id)');
 		ok(feed_state($shop, 's', 'current', q{direction = 'receive'}), 'until it fits');
-	},
-
-	'A bad row changes nothing, and tells the sender nothing' => sub {
-		$shop->ddl('CREATE TABLE visit (id bigint PRIMARY KEY, n int, word text)');
-		$hq->ddl(q{CREATE DOMAIN small AS int CHECK (VALUE < 100); CREATE TABLE visit (id int PRIMARY KEY, n small CHECK (n > 0), word varchar(2) NOT NULL)});
-		up('visit');
-		my $id = 0;
-		foreach my $bad (pairs(q{-1, 0, 'a'} => 'check constraint', q{-1, 100, 'a'} => 'domain', q{-1, 1, 'abc'} => 'too long',
-			q{-1, 1, NULL} => 'not-null', q{3000000000, 1, 'a'} => 'out of range'))
-		{
-			ok(feed_state($hq, 'a', 'current', q{relation = 'visit'::regclass}), 'the feed runs');
-			$id++;
-			$shop->sql('s', "INSERT INTO visit VALUES ($id, 1, 'a'), (@{[ $bad->key ]})");
-			fails($hq, $bad->value, 'the receiver checks: ' . $bad->value);
-			fails($shop, 'partner says: error 2', 'the sender gets only the code');
-			is($hq->sql('a', 'SELECT count(*) FROM visit'), $id - 1, 'the round has written nothing');
-			$shop->sql('s', 'DELETE FROM visit WHERE id NOT BETWEEN 1 AND 9');
-			$hq->eventually('a', 'SELECT count(*) FROM visit', $id) or die feeds_report($hq);
-		}
 	},
 
 	'Large and partitioned tables are compared in pieces, while they change' => sub {

@@ -215,6 +215,8 @@ rp_feed_row_find(RpFeedTable *table, P2pBlock tuple)
 					 palloc_array(Datum, table->ncolumns)};
 	int nleaves = list_length(table->leaves);
 
+	if (!rp_wire_tuple_is_translatable(tuple, table->nkeys))
+		return NULL;
 	memcpy(sought.texts, rp_feed_tuple_decode(tuple, table->nkeys), table->nkeys * sizeof(char *));
 	/* the other group can have a wider type, and no row here has such a key */
 	if (!rp_attempt(sought_parse, &sought))

@@ -18,6 +18,7 @@
 #include "feeds/feed_node.h"
 #include "feeds/receive.h"
 #include "feeds/references.h"
+#include "feeds/unfit.h"
 #include "feeds/write_rows.h"
 #include "leader/statement.h"
 #include "node/status/events.h"
@@ -46,6 +47,7 @@ typedef struct Receiving
 	const P2pFeedMessage *reply;
 	List *parts;      /* NIL until they are decoded */
 	bool must_repeat; /* the attempt has found references */
+	bool is_careful;  /* an attempt has failed, perhaps for one row */
 } Receiving;
 
 ErrorData *
@@ -125,6 +127,7 @@ table_restart(const RpPartner *partner, ReceivedPart *received, int64 round)
 	if (part->outcome == P2P_PART_NOT_SENT)
 		return;
 	rp_feed_columns_match(received->table, part->columns);
+	rp_waiting_follow_key(partner->id, received->table);
 	memcpy(state->digest, part->digest, sizeof(state->digest));
 	state->columns = part->columns;
 	state->own = rp_own_digest(received->table);
@@ -161,7 +164,7 @@ waiting_update(const RpPartner *partner, const ReceivedPart *received)
 	{
 		RpReceivedRow *row = lfirst(cell);
 
-		if (row->waits == RP_WAITS_NOT)
+		if (row->wait.cause == RP_WAITS_NOT)
 			settled = lappend(settled, &row->entry.key);
 	}
 	has_changed = rp_waiting_remove(partner->id, received->table, settled);
@@ -169,8 +172,8 @@ waiting_update(const RpPartner *partner, const ReceivedPart *received)
 	{
 		const RpReceivedRow *row = lfirst(cell);
 
-		if (row->waits != RP_WAITS_NOT)
-			has_changed |= rp_waiting_add(partner->id, received->table, row->entry.key, row->waits);
+		if (row->wait.cause != RP_WAITS_NOT)
+			has_changed |= rp_waiting_add(partner, received->table, row->entry.key, &row->wait);
 	}
 	return has_changed;
 }
@@ -270,7 +273,7 @@ static void
 answer_write(Receiving *receiving, const RpPartner *partner, RpReceiverState *state)
 {
 	const P2pFeedMessage *answer = receiving->reply;
-	RpRoundWrites writes = {partner};
+	RpRoundWrites writes = {partner, receiving->is_careful};
 	const List *dropped;
 	const ListCell *cell;
 	bool is_news;
@@ -337,6 +340,9 @@ reply_write(void *arg)
 		answer_write(receiving, partner, state);
 	else
 		stop_write(receiving, partner, state);
+	/* the round may have waited for the lock of stop_table(), whose caller now owns the rows */
+	if (rp_feed_definitions()->hash != definitions->hash)
+		ereport(ERROR, errcode(RP_FEED_ELSEWHERE), errmsg("a feed was changed during the round"));
 	RP_CRASH_POINT("feed_before_commit");
 }
 
@@ -350,6 +356,8 @@ rp_feed_receive(RpNode *node, const RpTicket *ticket, const P2pFeedMessage *repl
 	{
 		receiving.must_repeat = false;
 		error = rp_feed_transaction(reply_write, &receiving);
+		if (error != NULL && !receiving.must_repeat && !receiving.is_careful)
+			receiving.must_repeat = receiving.is_careful = rp_error_is_of_row(error->sqlerrcode);
 	}
 	return error;
 }

@@ -6,6 +6,11 @@
  * join, in a rewind, and in a dump. So it is in ordinary replicated tables, which the first
  * add_partner() creates in a schema of their own (state_tables.c). Only the feed worker writes
  * them.
+ *
+ * A waiting key can have the values of the receiver's own columns (own_values.c). They are in
+ * key_values, under the empty name, which no column has. So each release can write the table:
+ *
+ *	  {"id": "5", "": {"partner": "hq", "key": ["id"], "values": {"shelf": "B7"}}}
  */
 #include "postgres.h"
 
@@ -28,13 +33,14 @@
 #define WAITING_SAMPLE 1000
 
 #define OF_TABLE " partner_id = $1 AND schema_name = $2 AND table_name = $3"
+#define HAS_OWN_VALUES " key_values ? ''"
 
 static const char *const state_tables[] = {"positions", "tables", "waiting"};
 
 static const char *const causes[] = {
 	[RP_WAITS_UNSETTLED] = "unsettled",    [RP_WAITS_DUPLICATE] = "duplicate",
 	[RP_WAITS_FILTER] = "filter",          [RP_WAITS_REFERENCED] = "referenced",
-	[RP_WAITS_PARTITION] = "no partition",
+	[RP_WAITS_PARTITION] = "no partition", [RP_WAITS_UNFIT] = NULL,
 };
 
 void
@@ -209,6 +215,21 @@ rp_feed_state_store(int64 partner_id, RpReceiverState *state, const List *droppe
 	}
 }
 
+/* refresh_feed() gives a partner another id, but the sender cannot send own values again. */
+static void
+own_values_inherit(const RpPartner *partner)
+{
+	RpArg args[] = {rp_arg_int8(partner->id), rp_arg_text(partner->name)};
+
+	(void) state_execute("INSERT INTO " RP_FEEDS_SCHEMA
+						 ".waiting SELECT $1, schema_name, table_name,"
+						 " key_hash, key, key_values, reason, since FROM " RP_FEEDS_SCHEMA
+						 ".waiting"
+						 " WHERE partner_id <> $1 AND key_values -> '' ->> 'partner' = $2"
+						 " ON CONFLICT DO NOTHING",
+						 SPI_OK_INSERT, args, lengthof(args));
+}
+
 void
 rp_feed_state_sweep(const RpFeedDefinitions *definitions)
 {
@@ -219,8 +240,12 @@ rp_feed_state_sweep(const RpFeedDefinitions *definitions)
 
 	foreach(cell, definitions->partners)
 	{
-		if (((RpPartner *) lfirst(cell))->feeds[RP_RECEIVE] != NIL)
-			ids[n++] = Int64GetDatum(((RpPartner *) lfirst(cell))->id);
+		const RpPartner *partner = lfirst(cell);
+
+		if (partner->feeds[RP_RECEIVE] == NIL)
+			continue;
+		ids[n++] = Int64GetDatum(partner->id);
+		own_values_inherit(partner);
 	}
 	receiving.value = PointerGetDatum(
 		construct_array(ids, n, INT8OID, sizeof(int64), FLOAT8PASSBYVAL, TYPALIGN_DOUBLE));
@@ -257,67 +282,151 @@ rp_waiting_sample(int64 partner_id, TimestampTz since, size_t most_bytes)
 	return keys;
 }
 
-bool
-rp_waiting_add(int64 partner_id, const RpFeedTable *table, P2pBlock key, RpWaitCause cause)
+/* Return the names of the columns in the sender's key, as an array. */
+static RpArg
+key_names_arg(const RpFeedTable *table)
 {
-	static RpStatement upsert = {
-		"INSERT INTO " RP_FEEDS_SCHEMA ".waiting AS w"
-		" VALUES ($1, $2, $3, sha256($4), $4, jsonb_object($5::text[], $6::text[]), $7, now())"
-		" ON CONFLICT (partner_id, schema_name, table_name, key_hash)"
-		" DO UPDATE SET reason = $7 WHERE w.reason <> $7",
-		SPI_OK_INSERT, true};
-	char **texts = rp_feed_tuple_decode(key, table->nkeys);
 	List *names = NIL;
-	List *values = NIL;
 
-	for (int i = 0; i < table->ncolumns; i++)
-	{
-		const RpFeedColumn *column = &table->columns[i];
-		char *text = i < table->nkeys    ? texts[i]
-					 : i >= table->nsent ? linitial(column->one->texts)
-										 : NULL;
-
-		if (text == NULL)
-			continue;
-		names = lappend(names, unconstify(char *, column->name));
-		values = lappend(values, text);
-	}
-	return rp_statement_execute(&upsert,
-								(RpArg[]) {rp_arg_int8(partner_id),
-										   name_arg(table->schema),
-										   name_arg(table->name),
-										   block_arg(key),
-										   {TEXTARRAYOID, rp_texts_array(names)},
-										   {TEXTARRAYOID, rp_texts_array(values)},
-										   rp_arg_text(causes[cause])},
-								7) > 0;
+	for (int i = 0; i < table->nkeys; i++)
+		names = lappend(names, unconstify(char *, table->columns[i].name));
+	return (RpArg) {TEXTARRAYOID, rp_texts_array(names)};
 }
 
 bool
-rp_waiting_remove(int64 partner_id, const RpFeedTable *table, const List *keys)
+rp_waiting_add(const RpPartner *partner, const RpFeedTable *table, P2pBlock key,
+			   const RpKeyWait *wait)
+{
+	static RpStatement upsert = {
+		"INSERT INTO " RP_FEEDS_SCHEMA ".waiting AS w"
+		" VALUES ($1, $2, $3, sha256($4), $4, jsonb_object($5::text[], $6::text[])"
+		" || CASE $8 WHEN '' THEN '{}' ELSE jsonb_build_object('', jsonb_build_object("
+		"'partner', $9, 'key', $10, 'values', nullif($8, '')::jsonb)) END, $7, now())"
+		" ON CONFLICT (partner_id, schema_name, table_name, key_hash)"
+		" DO UPDATE SET reason = $7, key_values = w.key_values || excluded.key_values"
+		" WHERE w.reason <> $7 OR $8 <> ''",
+		SPI_OK_INSERT, true};
+	P2pReader r = rp_block_reader(key);
+	List *names = NIL;
+	List *values = NIL;
+
+	Assert(wait->cause != RP_WAITS_NOT && (wait->cause != RP_WAITS_UNFIT || wait->reason != NULL));
+	for (int i = 0; i < table->ncolumns; i++)
+	{
+		const RpFeedColumn *column = &table->columns[i];
+		P2pBlock value = {NULL, 0};
+
+		if (i < table->nkeys)
+			p2p_get_feed_value(&r, &value);
+		rp_wire_check(&r);
+		if (value.bytes == NULL && i < table->nsent)
+			continue;
+		names = lappend(names, unconstify(char *, column->name));
+		values =
+			lappend(values, i < table->nkeys ? rp_wire_shown(value) : linitial(column->one->texts));
+	}
+	return rp_statement_execute(
+			   &upsert,
+			   (RpArg[]) {rp_arg_int8(partner->id),
+						  name_arg(table->schema),
+						  name_arg(table->name),
+						  block_arg(key),
+						  {TEXTARRAYOID, rp_texts_array(names)},
+						  {TEXTARRAYOID, rp_texts_array(values)},
+						  rp_arg_text(wait->cause == RP_WAITS_UNFIT ? wait->reason
+																	: causes[wait->cause]),
+						  rp_arg_text(wait->own_values != NULL ? wait->own_values : ""),
+						  rp_arg_text(partner->name),
+						  key_names_arg(table)},
+			   10) > 0;
+}
+
+/* Fill in $1 to $3 for a table, and $4 with the keys. Returns false if none of them can wait. */
+static bool
+keys_args(int64 partner_id, const RpFeedTable *table, const List *keys, RpArg args[4])
 {
 	static RpStatement any = {"SELECT FROM " RP_FEEDS_SCHEMA ".waiting WHERE" OF_TABLE " LIMIT 1",
 							  SPI_OK_SELECT, true};
-	RpArg args[] = {rp_arg_int8(partner_id), name_arg(table->schema), name_arg(table->name),
-					(RpArg) {BYTEAARRAYOID}};
 	Datum *values;
 	const ListCell *cell;
 
+	args[0] = rp_arg_int8(partner_id);
+	args[1] = name_arg(table->schema);
+	args[2] = name_arg(table->name);
 	if (keys == NIL || rp_statement_execute(&any, args, 3) == 0)
 		return false;
 	values = palloc_array(Datum, list_length(keys));
 	foreach(cell, keys)
 		values[foreach_current_index(cell)] = block_arg(*(P2pBlock *) lfirst(cell)).value;
-	args[3].value = PointerGetDatum(
-		construct_array(values, list_length(keys), BYTEAOID, -1, false, TYPALIGN_INT));
-	return rows_delete("waiting", OF_TABLE " AND key_hash IN (SELECT sha256(k) FROM unnest($4) k)",
+	args[3] =
+		(RpArg) {BYTEAARRAYOID, PointerGetDatum(construct_array(values, list_length(keys), BYTEAOID,
+																-1, false, TYPALIGN_INT))};
+	return true;
+}
+
+Bitmapset *
+rp_waiting_find_unusual(int64 partner_id, const RpFeedTable *table, const List *keys)
+{
+	MemoryContext memory = CurrentMemoryContext;
+	Bitmapset *found = NULL;
+	RpCatalog catalog;
+	RpArg args[4];
+	uint64 n;
+
+	if (!keys_args(partner_id, table, keys, args))
+		return NULL;
+	rp_feed_state_open(&catalog);
+	n = rp_catalog_run("SELECT at::integer - 1 FROM unnest($4) WITH ORDINALITY u (k, at),"
+					   " LATERAL (SELECT FROM " RP_FEEDS_SCHEMA ".waiting WHERE" OF_TABLE
+					   " AND key_hash = sha256(k) AND (reason ^@ 'unfit' OR" HAS_OWN_VALUES
+					   ") LIMIT 1) w",
+					   SPI_OK_SELECT, args, lengthof(args));
+	MemoryContextSwitchTo(memory);
+	for (uint64 row = 0; row < n; row++)
+		found = bms_add_member(found, DatumGetInt32(rp_column(row, 1)));
+	rp_catalog_close(&catalog);
+	return found;
+}
+
+char *
+rp_waiting_own_values(int64 partner_id, const RpFeedTable *table, P2pBlock key)
+{
+	RpArg args[] = {rp_arg_int8(partner_id), name_arg(table->schema), name_arg(table->name),
+					block_arg(key)};
+	char *values =
+		rp_catalog_text("SELECT concat((SELECT key_values -> '' ->> 'values' FROM " RP_FEEDS_SCHEMA
+						".waiting WHERE" OF_TABLE " AND key_hash = sha256($4)))",
+						args, lengthof(args));
+
+	return values[0] != '\0' ? values : NULL;
+}
+
+bool
+rp_waiting_remove(int64 partner_id, const RpFeedTable *table, const List *keys)
+{
+	RpArg args[4];
+
+	return keys_args(partner_id, table, keys, args) &&
+		   rows_delete("waiting", OF_TABLE " AND key_hash IN (SELECT sha256(k) FROM unnest($4) k)",
 					   args, lengthof(args));
 }
 
 void
 rp_waiting_clear(int64 partner_id, const RpReceivedTable *table)
 {
-	table_forget("waiting", partner_id, table);
+	RpArg args[] = {rp_arg_int8(partner_id), name_arg(table->schema), name_arg(table->name)};
+
+	(void) rows_delete("waiting", OF_TABLE " AND NOT" HAS_OWN_VALUES, args, lengthof(args));
+}
+
+void
+rp_waiting_follow_key(int64 partner_id, const RpFeedTable *table)
+{
+	RpArg args[] = {rp_arg_int8(partner_id), name_arg(table->schema), name_arg(table->name),
+					key_names_arg(table)};
+
+	(void) rows_delete("waiting", OF_TABLE " AND key_values -> '' -> 'key' <> to_jsonb($4)", args,
+					   lengthof(args));
 }
 
 RpOldWaiting

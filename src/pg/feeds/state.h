@@ -75,8 +75,17 @@ typedef enum RpWaitCause
 	RP_WAITS_DUPLICATE,
 	RP_WAITS_FILTER,
 	RP_WAITS_REFERENCED,
-	RP_WAITS_PARTITION
+	RP_WAITS_PARTITION,
+	RP_WAITS_UNFIT
 } RpWaitCause;
+
+/* What a round has found out about a key. */
+typedef struct RpKeyWait
+{
+	RpWaitCause cause;
+	const char *reason;     /* only for RP_WAITS_UNFIT: see unfit.c */
+	const char *own_values; /* of a row that has left its table (own_values.c); NULL: no news */
+} RpKeyWait;
 
 typedef struct RpWaitingKey
 {
@@ -91,10 +100,18 @@ typedef struct RpWaitingKey
  */
 List *rp_waiting_sample(int64 partner_id, TimestampTz since, size_t most_bytes);
 /* Let a key wait. Returns whether that has changed the table of waiting keys. */
-bool rp_waiting_add(int64 partner_id, const RpFeedTable *table, P2pBlock key, RpWaitCause cause);
+bool rp_waiting_add(const RpPartner *partner, const RpFeedTable *table, P2pBlock key,
+					const RpKeyWait *wait);
+/* Return the positions in `keys` (P2pBlock *) of those that are unfit, or have own values. */
+Bitmapset *rp_waiting_find_unusual(int64 partner_id, const RpFeedTable *table, const List *keys);
+/* Return the own values that a waiting key has, or NULL. */
+char *rp_waiting_own_values(int64 partner_id, const RpFeedTable *table, P2pBlock key);
 /* Let keys (P2pBlock *) wait no more. Returns whether any of them did. */
 bool rp_waiting_remove(int64 partner_id, const RpFeedTable *table, const List *keys);
+/* Let the keys of a table wait no more, except for those that have own values. */
 void rp_waiting_clear(int64 partner_id, const RpReceivedTable *table);
+/* Forget the keys that were made for other columns than those of the table's present key. */
+void rp_waiting_follow_key(int64 partner_id, const RpFeedTable *table);
 
 typedef struct RpOldWaiting
 {

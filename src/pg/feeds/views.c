@@ -321,7 +321,7 @@ waiting_add(RpRow *row, const RpFeed *feed, int64 partner_id)
 		return;
 	shows_key = rp_table_is_readable(feed->table);
 	rp_feed_state_open(&catalog);
-	n = rp_catalog_run("SELECT key_values, reason, since FROM " RP_FEEDS_SCHEMA ".waiting"
+	n = rp_catalog_run("SELECT key_values - '', reason, since FROM " RP_FEEDS_SCHEMA ".waiting"
 					   " WHERE partner_id = $1 AND schema_name = $2 AND table_name = $3",
 					   SPI_OK_SELECT,
 					   (RpArg[]) {rp_arg_int8(partner_id),

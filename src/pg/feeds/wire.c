@@ -12,6 +12,7 @@
 #include "p2p_crypto.h"
 
 #include "feeds/wire.h"
+#include "support/attempt.h"
 #include "support/error_text.h"
 
 StaticAssertDecl(P2P_FEED_DIGEST_SIZE == P2P_SHORT_HASH_SIZE, "a digest is a short hash");
@@ -76,6 +77,63 @@ rp_wire_string(P2pBlock text)
 		memcpy(string, text.bytes, text.length);
 	string[text.length] = '\0';
 	return pg_any_to_server(string, (int) text.length, PG_UTF8);
+}
+
+/* Callback of rp_attempt(). */
+static void
+text_translate(void *text)
+{
+	pfree(rp_wire_string(*(P2pBlock *) text));
+}
+
+bool
+rp_wire_is_translatable(P2pBlock text)
+{
+	bool is_ascii = true;
+
+	(void) pg_verify_mbstr(PG_UTF8, (const char *) text.bytes, (int) text.length, false);
+	if (GetDatabaseEncoding() == PG_UTF8)
+		return true;
+	for (size_t i = 0; is_ascii && i < text.length; i++)
+		is_ascii = !IS_HIGHBIT_SET(text.bytes[i]);
+	return is_ascii || rp_attempt(text_translate, &text);
+}
+
+bool
+rp_wire_tuple_is_translatable(P2pBlock tuple, int n)
+{
+	P2pReader r = rp_block_reader(tuple);
+	bool is_translatable = true;
+
+	for (int i = 0; i < n; i++)
+	{
+		P2pBlock value;
+
+		p2p_get_feed_value(&r, &value);
+		rp_wire_check(&r);
+		is_translatable &= value.bytes == NULL || rp_wire_is_translatable(value);
+	}
+	return is_translatable;
+}
+
+char *
+rp_wire_shown(P2pBlock text)
+{
+	StringInfo shown;
+
+	if (rp_wire_is_translatable(text))
+		return rp_wire_string(text);
+	shown = makeStringInfo();
+	for (const uint8 *at = text.bytes; at < text.bytes + text.length; at += pg_utf_mblen(at))
+	{
+		uint32 code = utf8_to_unicode(at);
+
+		if (!IS_HIGHBIT_SET(*at))
+			appendStringInfoChar(shown, (char) *at);
+		else
+			appendStringInfo(shown, code <= PG_UINT16_MAX ? "\\u%04X" : "\\U%08X", code);
+	}
+	return shown->data;
 }
 
 void

@@ -12,20 +12,31 @@
  * Rows are written as apply writes them (rows/row.c). But a partner is not trusted, so each value
  * passes the checks of its type and its domain, and each row those of its table. A row that the
  * receiver's filter does not cover is neither found nor written.
+ *
+ * A row that fails such a check is *unfit*. It waits, and its old version stays. Only a
+ * subtransaction can catch the ERROR, which is too dear for each row. So a round first runs without
+ * them, and receive.c repeats it carefully if it fails. A key that is known to be unfit always gets
+ * a subtransaction.
+ *
+ * A row that step 3 inserts again takes the receiver's own columns from its deleted version. If it
+ * has to wait, own_values.c keeps them.
  */
 #include "postgres.h"
 
 #include "access/tableam.h"
 #include "access/xact.h"
 #include "executor/executor.h"
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "feeds/own_values.h"
 #include "feeds/read_rows.h"
 #include "feeds/references.h"
+#include "feeds/unfit.h"
 #include "feeds/write_rows.h"
 #include "guard/row_size.h"
 #include "guard/row_values.h"
@@ -39,6 +50,9 @@
 #include "tables/replica_identity.h"
 #include "wal/local_deletes.h"
 
+/* The message of an error can quote a whole value. */
+#define MAX_LOGGED_BYTES 500
+
 /* A leaf that is open for writing. */
 typedef struct Destination
 {
@@ -47,6 +61,7 @@ typedef struct Destination
 	RpRowTarget checked;
 	Oid role; /* that also evaluates the CHECK constraints */
 	RpFeedReferences *references;
+	bool has_own_columns;
 } Destination;
 
 /* How the values of a column are read. */
@@ -57,10 +72,20 @@ typedef struct ColumnInput
 	Oid role;
 } ColumnInput;
 
+/* An entry during one attempt of its round. */
+typedef struct Row
+{
+	RpReceivedRow *received;
+	bool is_unusual;     /* its key waits as unfit, or with own values */
+	Destination *former; /* that has had its row; NULL if none had, or it has no own columns */
+	ItemPointerData tid; /* of that row, which stays readable until the transaction ends */
+	bool has_left;       /* that row was deleted */
+} Row;
+
 /* A row that may violate a deferrable constraint. */
 typedef struct DeferredRow
 {
-	RpReceivedRow *row;
+	Row *row;
 	Destination *destination;
 	RpUnchecked *unchecked;
 } DeferredRow;
@@ -72,11 +97,26 @@ typedef struct Writing
 	MemoryContext memory;
 	Destination **destinations; /* for each leaf; NULL until it is needed */
 	ColumnInput *inputs;
+	MemoryContext input_memory;
 	Datum *values; /* of the current row, for each RpFeedColumn */
 	bool *nulls;
-	List *inserts;  /* RpReceivedRow *, for step 3 */
-	List *deferred; /* DeferredRow * */
+	const char *parsed; /* the column whose value is being read, or NULL */
+	List *inserts;      /* Row *, for step 3 */
+	List *deferred;     /* DeferredRow * */
+	bool has_logged;    /* the error of an unfit row */
 } Writing;
+
+/* The work on one row that can show it to be unfit. */
+typedef struct Trial
+{
+	Writing *writing;
+	Row *row;
+	Destination *destination; /* NULL while the values are read */
+	bool is_update;           /* the old version is in open->local */
+	const char *own_values;   /* from the waiting key, or NULL */
+	bool is_stored;
+	bool conflicts; /* with another row; an update has then been written all the same */
+} Trial;
 
 /* Describe the columns of a leaf that get values, as another member would. */
 static RpRelationMap *
@@ -116,6 +156,20 @@ destination_role(const RpOpenRelation *open)
 	return rp_table_role(open->map->relid, (Node *) checks);
 }
 
+static void
+destination_open(const Writing *writing, Destination *destination, RpRelationMap *map)
+{
+	MemoryContext old = MemoryContextSwitchTo(writing->memory);
+
+	destination->open = rp_relation_open(map);
+	for (int i = 0; i < writing->table->ncolumns; i++)
+	{
+		if (destination->leaf->attnums[i] > 0)
+			destination->open->given[destination->leaf->attnums[i] - 1] = true;
+	}
+	MemoryContextSwitchTo(old);
+}
+
 static Destination *
 destination_of(Writing *writing, int number)
 {
@@ -132,39 +186,49 @@ destination_of(Writing *writing, int number)
 		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				errmsg("a schema was renamed during the round"));
 	writing->destinations[number] = destination = palloc_object(Destination);
-	*destination = (Destination) {leaf, rp_relation_open(map), rp_row_target(leaf->rel)};
+	*destination = (Destination) {leaf, .checked = rp_row_target(leaf->rel)};
+	destination_open(writing, destination, map);
+	destination->has_own_columns = rp_own_columns_exist(destination->open);
 	destination->role = destination_role(destination->open);
 	destination->references = rp_feed_references_begin(leaf->rel, writing->round->partner);
 	if (destination->references != NULL)
 		writing->round->references = lappend(writing->round->references, destination->references);
-	for (int i = 0; i < writing->table->ncolumns; i++)
-	{
-		if (leaf->attnums[i] > 0)
-			destination->open->given[leaf->attnums[i] - 1] = true;
-	}
 	MemoryContextSwitchTo(old);
 	return destination;
 }
 
+/* Put a version of a row into open->local. It may be one that this transaction has deleted. */
+static void
+local_fetch(const Destination *destination, ItemPointer tid)
+{
+	if (!table_tuple_fetch_row_version(destination->open->rel, tid, SnapshotAny,
+									   destination->open->local))
+		elog(ERROR, "could not fetch a received row");
+}
+
 /* Return the leaf that has the row of a key, with that row in open->local; or NULL. */
 static Destination *
-row_find(Writing *writing, P2pBlock key)
+row_find(Writing *writing, Row *row, P2pBlock key)
 {
 	const RpLeaf *leaf = rp_feed_row_find(writing->table, key);
-	Destination *destination =
-		leaf != NULL ? destination_of(writing, writing->table->last_leaf) : NULL;
+	Destination *destination;
 
-	if (leaf != NULL && !table_tuple_fetch_row_version(leaf->rel, &leaf->row->tts_tid, SnapshotAny,
-													   destination->open->local))
-		elog(ERROR, "could not fetch a received row");
+	if (leaf == NULL)
+		return NULL;
+	destination = destination_of(writing, writing->table->last_leaf);
+	row->former = destination->has_own_columns ? destination : NULL;
+	row->tid = leaf->row->tts_tid;
+	local_fetch(destination, &row->tid);
 	return destination;
 }
 
+/* Also forgets what the input functions have cached. */
 static void
 inputs_prepare(Writing *writing)
 {
 	const RpFeedTable *table = writing->table;
 
+	MemoryContextReset(writing->input_memory);
 	for (int i = 0; i < table->ncolumns; i++)
 	{
 		ColumnInput *input = &writing->inputs[i];
@@ -173,35 +237,117 @@ inputs_prepare(Writing *writing)
 		if (table->columns[i].is_ignored)
 			continue;
 		getTypeInputInfo(table->columns[i].type, &function, &input->ioparam);
-		fmgr_info(function, &input->function);
+		fmgr_info_cxt(function, &input->function, writing->input_memory);
 		input->role = rp_input_role(table->columns[i].type, table->rel->rd_rel->relowner);
 	}
 }
 
+/* Callback of trial_run(): read the values of the row. */
 static void
-values_parse(Writing *writing, P2pBlock row)
+values_parse(void *arg)
 {
+	const Trial *trial = arg;
+	Writing *writing = trial->writing;
 	const RpFeedTable *table = writing->table;
-	char **texts = rp_feed_tuple_decode(row, table->nsent);
+	P2pReader r = rp_block_reader(trial->row->received->entry.row);
 	RpOwner as_owner;
 
 	rp_owner_begin(table->rel->rd_rel->relowner, &as_owner);
 	for (int i = 0; i < table->ncolumns; i++)
 	{
 		const RpFeedColumn *column = &table->columns[i];
-		char *text = i < table->nsent ? texts[i] : linitial(column->one->texts);
 		ColumnInput *input = &writing->inputs[i];
+		P2pBlock sent = {NULL, 0};
 		RpOwner before;
+		char *text;
 
+		if (i < table->nsent)
+			p2p_get_feed_value(&r, &sent);
+		rp_wire_check(&r);
 		if (column->is_ignored)
 			continue;
+		if (i < table->nkeys && sent.bytes == NULL)
+			rp_wire_refuse();
+		writing->parsed = column->name;
+		text = i >= table->nsent    ? linitial(column->one->texts)
+			   : sent.bytes != NULL ? rp_wire_string(sent)
+									: NULL;
 		rp_owner_begin(input->role, &before);
 		writing->values[i] =
 			InputFunctionCall(&input->function, text, input->ioparam, column->typmod);
 		writing->nulls[i] = text == NULL;
 		rp_owner_end(&before);
 	}
+	writing->parsed = NULL;
 	rp_owner_end(&as_owner);
+}
+
+static bool
+is_careful(const Trial *trial)
+{
+	return trial->writing->round->is_careful || trial->row->is_unusual;
+}
+
+/* An ERROR can leave the state of an expression incomplete, so begin with a new one. */
+static void
+trial_forget(const Trial *trial)
+{
+	RpRelationMap *map;
+
+	trial->writing->parsed = NULL;
+	if (trial->destination == NULL)
+	{
+		inputs_prepare(trial->writing);
+		return;
+	}
+	map = trial->destination->open->map;
+	rp_relation_close(trial->destination->open);
+	destination_open(trial->writing, trial->destination, map);
+}
+
+/* Let a row wait as unfit. */
+static void
+row_refuse(Writing *writing, Row *row, const ErrorData *error)
+{
+	RpKeyWait *wait = &row->received->wait;
+
+	wait->cause = RP_WAITS_UNFIT;
+	wait->reason = MemoryContextStrdup(writing->memory, rp_unfit_reason(error, writing->parsed));
+	if (!row->is_unusual && !writing->has_logged)
+	{
+		writing->has_logged = true;
+		ereport(LOG, errcode(error->sqlerrcode),
+				errmsg("a row from partner \"%s\" waits: %.*s", writing->round->partner->name,
+					   pg_mbcliplen(error->message, (int) strlen(error->message), MAX_LOGGED_BYTES),
+					   error->message),
+				errhint("See the view replp2p.waiting_rows."));
+	}
+}
+
+/* Call work(trial). Returns false if that shows the row to be unfit; it then waits. */
+static bool
+trial_run(Trial *trial, void (*work)(void *trial))
+{
+	Writing *writing = trial->writing;
+	ErrorData *error;
+
+	if (!is_careful(trial))
+	{
+		work(trial);
+		return true;
+	}
+	/* invalid bytes are a fault of the message, and not of the row */
+	if (trial->destination == NULL)
+		(void) rp_wire_tuple_is_translatable(trial->row->received->entry.row,
+											 writing->table->nsent);
+	if ((error = rp_attempt_if(work, trial, rp_error_is_of_row)) == NULL)
+		return true;
+	/* the triggers of the row are queued already */
+	if (trial->is_stored)
+		ReThrowError(error);
+	row_refuse(writing, trial->row, error);
+	trial_forget(trial);
+	return false;
 }
 
 static void
@@ -241,23 +387,24 @@ local_is_equal(const RpOpenRelation *open)
 }
 
 static void
-stored_delete(Writing *writing, Destination *destination, TupleTableSlot *stored)
+stored_delete(Writing *writing, Destination *destination, Row *row, TupleTableSlot *stored)
 {
 	rp_deletes_announce(destination->open->map->relid);
 	rp_row_delete(destination->open, stored);
 	CommandCounterIncrement();
-	writing->round->has_written = true;
+	row->has_left = writing->round->has_written = true;
 }
 
 static void
-local_delete(Writing *writing, Destination *destination, RpReceivedRow *row)
+local_delete(Writing *writing, Destination *destination, Row *row)
 {
-	rp_feed_references_note(destination->references, destination->open->local, NULL, &row->is_held);
-	stored_delete(writing, destination, destination->open->local);
+	rp_feed_references_note(destination->references, destination->open->local, NULL,
+							&row->received->is_held);
+	stored_delete(writing, destination, row, destination->open->local);
 }
 
 static void
-deferred_add(Writing *writing, Destination *destination, RpReceivedRow *row, const List *unchecked)
+deferred_add(Writing *writing, Destination *destination, Row *row, const List *unchecked)
 {
 	MemoryContext old = MemoryContextSwitchTo(writing->memory);
 	const ListCell *cell;
@@ -272,51 +419,84 @@ deferred_add(Writing *writing, Destination *destination, RpReceivedRow *row, con
 	MemoryContextSwitchTo(old);
 }
 
-/*
- * Store open->incoming, in place of open->local if is_update. Returns false if it conflicts with
- * another row. An update has then been written all the same.
- */
-static bool
-incoming_store(Writing *writing, Destination *destination, RpReceivedRow *row, bool is_update)
+static void
+constraints_check(RpOpenRelation *open)
 {
-	RpOpenRelation *open = destination->open;
-	const List *unchecked;
-	RpOwner before;
-	bool fits;
-
-	rp_owner_begin(destination->role, &before);
-	rp_row_build(open, is_update ? open->local : NULL);
-	rp_row_size_check(&destination->checked, open->store);
-	rp_row_values_check(&destination->checked, open->store);
-	if (is_update)
-		rp_unchanged_values_note(open->rel, open->store);
-	fits = is_update ? rp_row_update(open, true) == RP_UPDATED : rp_row_insert(open);
-	CommandCounterIncrement();
 	if (RelationGetDescr(open->rel)->constr != NULL)
 		ExecConstraints(open->result, open->store, open->estate);
+}
+
+/*
+ * Callback of trial_run(): store open->incoming. Storing computes the generated columns, so the
+ * constraints are cheapest afterwards. But a careful trial checks first, and so an unfit row leaves
+ * no dead tuple each time that it is tried.
+ */
+static void
+incoming_write(void *arg)
+{
+	Trial *trial = arg;
+	Destination *destination = trial->destination;
+	RpOpenRelation *open = destination->open;
+	RpOwner before;
+
+	rp_owner_begin(destination->role, &before);
+	rp_row_build(open, trial->is_update || trial->row->former == destination ? open->local : NULL);
+	if (trial->own_values != NULL)
+		rp_own_values_restore(open, trial->own_values);
+	rp_row_size_check(&destination->checked, open->store);
+	rp_row_values_check(&destination->checked, open->store);
+	if (is_careful(trial))
+	{
+		rp_row_complete(open, trial->is_update ? CMD_UPDATE : CMD_INSERT);
+		constraints_check(open);
+	}
+	if (trial->is_update)
+		rp_unchanged_values_note(open->rel, open->store);
+	trial->conflicts =
+		trial->is_update ? rp_row_update(open, true) != RP_UPDATED : !rp_row_insert(open);
+	trial->is_stored = true;
+	CommandCounterIncrement();
+	if (!is_careful(trial))
+		constraints_check(open);
 	rp_owner_end(&before);
+}
+
+/* Store open->incoming, unless it is unfit. Sets trial->conflicts. */
+static void
+incoming_store(Trial *trial)
+{
+	Destination *destination = trial->destination;
+	const List *unchecked;
+
+	if (!trial_run(trial, incoming_write))
+	{
+		Assert(!trial->conflicts && rp_deferred_take() == NIL);
+		return;
+	}
 	unchecked = rp_deferred_take();
-	if (fits)
-		deferred_add(writing, destination, row, unchecked);
-	if (is_update)
-		rp_feed_references_note(destination->references, open->local,
-								fits && unchecked == NIL ? open->store : NULL, &row->is_held);
-	writing->round->has_written |= fits;
-	return fits;
+	if (!trial->conflicts)
+		deferred_add(trial->writing, destination, trial->row, unchecked);
+	if (trial->is_update)
+		rp_feed_references_note(destination->references, destination->open->local,
+								!trial->conflicts && unchecked == NIL ? destination->open->store
+																	  : NULL,
+								&trial->row->received->is_held);
+	trial->writing->round->has_written |= !trial->conflicts;
 }
 
 /* Step 1. */
 static void
-row_remove(Writing *writing, RpReceivedRow *row)
+row_remove(Writing *writing, Row *row)
 {
-	Destination *destination = !row->entry.has_row ? row_find(writing, row->entry.key) : NULL;
+	const P2pFeedEntry *entry = &row->received->entry;
+	Destination *destination = !entry->has_row ? row_find(writing, row, entry->key) : NULL;
 
 	if (destination != NULL)
 		local_delete(writing, destination, row);
 }
 
 static void
-insert_postpone(Writing *writing, RpReceivedRow *row)
+insert_postpone(Writing *writing, Row *row)
 {
 	MemoryContext old = MemoryContextSwitchTo(writing->memory);
 
@@ -326,26 +506,28 @@ insert_postpone(Writing *writing, RpReceivedRow *row)
 
 /* Step 2. */
 static void
-row_update(Writing *writing, RpReceivedRow *row)
+row_update(Writing *writing, Row *row)
 {
-	Destination *destination = row->entry.has_row ? row_find(writing, row->entry.row) : NULL;
+	const P2pFeedEntry *entry = &row->received->entry;
+	Destination *destination = entry->has_row ? row_find(writing, row, entry->row) : NULL;
+	Trial trial = {writing, row, .is_update = true};
 
-	if (destination == NULL)
-	{
-		if (row->entry.has_row)
-			insert_postpone(writing, row);
+	if (destination == NULL && entry->has_row)
+		insert_postpone(writing, row);
+	if (destination == NULL || !trial_run(&trial, values_parse))
 		return;
-	}
-	values_parse(writing, row->entry.row);
+	trial.destination = destination;
 	incoming_fill(writing, destination);
 	if (!rp_filter_covers(destination->leaf->filter, destination->open->incoming))
 	{
 		local_delete(writing, destination, row);
-		row->waits = RP_WAITS_FILTER;
+		row->received->wait.cause = RP_WAITS_FILTER;
 	}
-	else if (!local_is_equal(destination->open) && !incoming_store(writing, destination, row, true))
+	else if (!local_is_equal(destination->open))
+		incoming_store(&trial);
+	if (trial.conflicts)
 	{
-		stored_delete(writing, destination, destination->open->store);
+		stored_delete(writing, destination, row, destination->open->store);
 		insert_postpone(writing, row);
 	}
 }
@@ -383,22 +565,45 @@ row_route(Writing *writing)
 
 /* Step 3. */
 static void
-row_insert(Writing *writing, RpReceivedRow *row)
+row_insert(Writing *writing, Row *row)
 {
+	RpKeyWait *wait = &row->received->wait;
+	Trial trial = {writing, row};
 	Destination *destination;
 
-	values_parse(writing, row->entry.row);
-	destination = row_route(writing);
-	if (destination == NULL)
-		row->waits = RP_WAITS_PARTITION;
-	else if (!rp_filter_covers(destination->leaf->filter, destination->open->incoming))
-		row->waits = RP_WAITS_FILTER;
-	else if (!incoming_store(writing, destination, row, false))
-		row->waits = RP_WAITS_DUPLICATE;
+	if (!trial_run(&trial, values_parse))
+		return;
+	trial.destination = destination = row_route(writing);
+	if (destination == NULL ||
+		!rp_filter_covers(destination->leaf->filter, destination->open->incoming))
+	{
+		wait->cause = destination == NULL ? RP_WAITS_PARTITION : RP_WAITS_FILTER;
+		return;
+	}
+	if (row->former == destination)
+		local_fetch(destination, &row->tid);
+	else if (row->is_unusual && destination->has_own_columns)
+		trial.own_values = rp_waiting_own_values(writing->round->partner->id, writing->table,
+												 row->received->entry.key);
+	incoming_store(&trial);
+	if (trial.conflicts)
+		wait->cause = RP_WAITS_DUPLICATE;
+}
+
+/* After all steps: if the row has left and may return, let its key keep the own values. */
+static void
+row_save(Writing *writing, Row *row)
+{
+	RpKeyWait *wait = &row->received->wait;
+
+	if (row->former == NULL || !row->has_left || wait->cause == RP_WAITS_NOT)
+		return;
+	local_fetch(row->former, &row->tid);
+	wait->own_values = MemoryContextStrdup(writing->memory, rp_own_values_save(row->former->open));
 }
 
 static void
-rows_visit(Writing *writing, const List *rows, void (*step)(Writing *, RpReceivedRow *))
+rows_visit(Writing *writing, const List *rows, void (*step)(Writing *, Row *))
 {
 	MemoryContext row_memory =
 		AllocSetContextCreate(writing->memory, "replp2p feed row", ALLOCSET_DEFAULT_SIZES);
@@ -410,7 +615,7 @@ rows_visit(Writing *writing, const List *rows, void (*step)(Writing *, RpReceive
 		Destination *last;
 
 		CHECK_FOR_INTERRUPTS();
-		if (!((RpReceivedRow *) lfirst(cell))->is_held)
+		if (!((Row *) lfirst(cell))->received->is_held)
 			step(writing, lfirst(cell));
 		rp_triggers_continue();
 		if ((last = writing->destinations[writing->table->last_leaf]) != NULL)
@@ -439,16 +644,67 @@ deferred_judge(Writing *writing)
 
 		if (rp_attempt_on_rows(unchecked_check, deferred->unchecked))
 			continue;
-		if (!rp_deferred_find(open->rel, deferred->unchecked, &tid) ||
-			!table_tuple_fetch_row_version(open->rel, &tid, SnapshotAny, open->local))
-			elog(ERROR, "could not fetch a received row");
-		stored_delete(writing, deferred->destination, open->local);
-		deferred->row->waits = RP_WAITS_DUPLICATE;
+		if (!rp_deferred_find(open->rel, deferred->unchecked, &tid))
+			elog(ERROR, "could not find a received row");
+		local_fetch(deferred->destination, &tid);
+		stored_delete(writing, deferred->destination, deferred->row, open->local);
+		deferred->row->received->wait.cause = RP_WAITS_DUPLICATE;
 	}
 }
 
+/* Callback of rp_attempt_if(). Opening a table plans its expressions, which computes constants. */
+static void
+leaves_try(void *table)
+{
+	const ListCell *cell;
+
+	foreach(cell, ((RpFeedTable *) table)->leaves)
+		rp_relation_close(rp_relation_open(leaf_map(table, lfirst(cell))));
+}
+
+/* Return false if no row can be written, as with the default 1 / 0. All of them then wait. */
+static bool
+table_is_fit(Writing *writing, const List *rows)
+{
+	const ErrorData *error = writing->round->is_careful
+								 ? rp_attempt_if(leaves_try, writing->table, rp_error_is_of_row)
+								 : NULL;
+	const ListCell *cell;
+
+	foreach(cell, error != NULL ? rows : NIL)
+		row_refuse(writing, lfirst(cell), error);
+	return error == NULL;
+}
+
+/* Return a Row for each RpReceivedRow, and forget the results of an earlier attempt. */
+static List *
+rows_begin(const Writing *writing, const List *entries)
+{
+	Row *all = palloc_array(Row, list_length(entries));
+	List *keys = NIL;
+	List *rows = NIL;
+	const Bitmapset *unusual;
+	const ListCell *cell;
+
+	foreach(cell, entries)
+		keys = lappend(keys, &((RpReceivedRow *) lfirst(cell))->entry.key);
+	unusual = rp_waiting_find_unusual(writing->round->partner->id, writing->table, keys);
+	foreach(cell, entries)
+	{
+		RpReceivedRow *received = lfirst(cell);
+		int i = foreach_current_index(cell);
+
+		received->wait = (RpKeyWait) {received->is_held              ? RP_WAITS_REFERENCED
+									  : received->entry.is_unsettled ? RP_WAITS_UNSETTLED
+																	 : RP_WAITS_NOT};
+		all[i] = (Row) {received, bms_is_member(i, unusual)};
+		rows = lappend(rows, &all[i]);
+	}
+	return rows;
+}
+
 void
-rp_received_rows_write(RpRoundWrites *round, RpFeedTable *table, const List *rows)
+rp_received_rows_write(RpRoundWrites *round, RpFeedTable *table, const List *entries)
 {
 	int nleaves = list_length(table->leaves);
 	Writing writing = {.round = round,
@@ -456,23 +712,21 @@ rp_received_rows_write(RpRoundWrites *round, RpFeedTable *table, const List *row
 					   .memory = CurrentMemoryContext,
 					   .destinations = palloc0_array(Destination *, nleaves + 1),
 					   .inputs = palloc_array(ColumnInput, table->ncolumns),
+					   .input_memory =
+						   AllocSetContextCreate(CurrentMemoryContext, "replp2p feed inputs",
+												 ALLOCSET_SMALL_SIZES),
 					   .values = palloc_array(Datum, table->ncolumns),
 					   .nulls = palloc_array(bool, table->ncolumns)};
-	const ListCell *cell;
+	const List *rows = rows_begin(&writing, entries);
 
-	foreach(cell, rows)
-	{
-		RpReceivedRow *row = lfirst(cell);
-
-		row->waits = row->is_held              ? RP_WAITS_REFERENCED
-					 : row->entry.is_unsettled ? RP_WAITS_UNSETTLED
-											   : RP_WAITS_NOT;
-	}
+	if (!table_is_fit(&writing, rows))
+		return;
 	inputs_prepare(&writing);
 	rows_visit(&writing, rows, row_remove);
 	rows_visit(&writing, rows, row_update);
 	rows_visit(&writing, writing.inserts, row_insert);
 	deferred_judge(&writing);
+	rows_visit(&writing, rows, row_save);
 	for (int i = 0; i < nleaves; i++)
 	{
 		if (writing.destinations[i] != NULL)
