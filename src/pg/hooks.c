@@ -39,6 +39,7 @@
 #include "conflict/displaced_discard.h"
 #include "feeds/definitions.h"
 #include "feeds/guard.h"
+#include "feeds/guard_trigger.h"
 #include "guard/delay.h"
 #include "guard/keyless.h"
 #include "guard/large_objects.h"
@@ -461,6 +462,7 @@ static const object_access_hook_type access_watchers[] = {
 	rp_ids_access,
 	rp_feed_access,
 	rp_advisory_access,
+	rp_guard_trigger_access,
 };
 
 /* Return whether no watcher acts on an access. */

@@ -10,7 +10,7 @@
 #include "support/utility_call.h"
 
 /* All statements have the common steps. Those of one type go into three places between them. */
-#define RP_COMMON_STEPS 10
+#define RP_COMMON_STEPS 11
 #define RP_MAX_STEPS_IN_PLACE 4
 #define RP_MAX_STEPS (RP_COMMON_STEPS + 3 * RP_MAX_STEPS_IN_PLACE)
 

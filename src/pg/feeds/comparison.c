@@ -16,10 +16,13 @@
  */
 #include "postgres.h"
 
+#include "commands/trigger.h"
+
 #include "feeds/comparison.h"
 #include "feeds/read_rows.h"
 #include "node/workers/worker.h"
 #include "support/scratch.h"
+#include "tables/feed_label.h"
 
 /* The keys that a walk collects. */
 typedef struct NextKeys
@@ -45,6 +48,11 @@ rp_own_digest(const RpFeedTable *table)
 		rp_digest_add(own.of_node, &leaf->rel->rd_rel->relfilenode,
 					  sizeof(leaf->rel->rd_rel->relfilenode));
 		rp_digest_add(own.of_node, leaf->attnums, table->ncolumns * sizeof(AttrNumber));
+		/* a partition that was detached meanwhile has a new trigger, and may lack rows */
+		if (leaf->rel->rd_rel->relispartition)
+			rp_digest_add(own.of_node,
+						  &(Oid) {get_trigger_oid(leaf->rel->rd_id, RP_RECEIVED_TRIGGER, true)},
+						  sizeof(Oid));
 	}
 	return own;
 }

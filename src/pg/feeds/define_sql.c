@@ -22,6 +22,7 @@
 
 #include "feeds/feed_node.h"
 #include "feeds/guard.h"
+#include "feeds/sequences.h"
 #include "feeds/state.h"
 #include "feeds/state_tables.h"
 #include "link/dsn.h"
@@ -203,6 +204,7 @@ table_publish(Oid table, const List *feeds)
 {
 	bool has_trigger = OidIsValid(get_trigger_oid(table, RP_RECEIVED_TRIGGER, true));
 
+	rp_table_feeds_publish(table, feeds); /* first, or the trigger could not be dropped */
 	if (has_trigger && !any_is_received(feeds))
 		rp_publish_command(
 			psprintf("DROP TRIGGER " RP_RECEIVED_TRIGGER " ON %s", rp_pinned_name(table)));
@@ -211,7 +213,6 @@ table_publish(Oid table, const List *feeds)
 									" AFTER INSERT OR UPDATE OR DELETE ON %s FOR EACH ROW"
 									" EXECUTE FUNCTION " RP_RECEIVED_FUNCTION "()",
 									rp_pinned_name(table)));
-	rp_table_feeds_publish(table, feeds);
 }
 
 /* Return the feeds of a table, except for those of a partner in one direction or in both. */
@@ -240,6 +241,7 @@ table_stop(Oid table, const char *partner)
 
 	if (list_length(kept) == list_length(rp_table_feeds(table)))
 		return false;
+	rp_feed_sequences_continue(table, partner);
 	table_publish(table, kept);
 	return true;
 }
@@ -339,6 +341,7 @@ feed_check(const RpFeed *feed, const List *others)
 					errhint("Give the names without quotes, as in ARRAY['id', 'name']."));
 	}
 	overlaps_check(table, others);
+	rp_feed_sequences_warn(table);
 	if (feed->direction == RP_SEND)
 		rp_feed_columns_choose(table);
 	else
@@ -404,6 +407,8 @@ feed_define(FunctionCallInfo fcinfo, RpDirection direction)
 			return defining_end(&defining);
 		widening_check(lfirst(cell), &feed);
 	}
+	if (direction == RP_RECEIVE)
+		rp_feed_sequences_continue(feed.table, feed.partner);
 	feed_check(&feed, others);
 	table_publish(feed.table, lappend(others, &feed));
 	return defining_end(&defining);

@@ -2,9 +2,9 @@
  * guard.c
  *	  Keeps clients from writing received rows, and from altering the columns of a filter.
  *
- * Each row has one group that writes it. receive_table() gives the table an ordinary trigger, which
- * checks the old and the new row of each change. Like a foreign key, it does not fire for the feed
- * worker, for apply, or for the rows of a dump, which are restored before the triggers.
+ * Each row has one group that writes it. receive_table() gives the table a trigger, which checks
+ * the old and the new row of each change. No client can switch it off (guard_trigger.c). It lets
+ * our workers pass, and the rows of a dump are restored before the triggers.
  */
 #include "postgres.h"
 
@@ -12,6 +12,7 @@
 #include "catalog/partition.h"
 #include "catalog/pg_class.h"
 #include "commands/trigger.h"
+#include "miscadmin.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
@@ -19,6 +20,8 @@
 #include "feeds/guard.h"
 #include "guard/writes.h"
 #include "node/workers/worker.h"
+#include "server/compat_locks.h"
+#include "server/xact_flags.h"
 #include "tables/feed_label.h"
 
 /* The rows that one partner writes. */
@@ -37,9 +40,8 @@ typedef struct GuardedTable
 
 PG_FUNCTION_INFO_V1(rp_guard_received_rows);
 
-/* Return the feeds (RpFeed *) by which a table, or a partitioned table above it, is received. */
-static List *
-receiving_feeds(Oid table)
+List *
+rp_receiving_feeds(Oid table)
 {
 	List *tree = get_rel_relispartition(table) ? get_partition_ancestors(table) : NIL;
 	List *feeds = NIL;
@@ -56,8 +58,8 @@ receiving_feeds(Oid table)
 	return feeds;
 }
 
-pg_noreturn static void
-write_refuse(const RpFeed *feed, const char *what)
+void
+rp_received_write_refuse(const RpFeed *feed, const char *what)
 {
 	ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
 			errmsg("cannot %s rows of table \"%s\" that are received from partner \"%s\"", what,
@@ -78,7 +80,7 @@ guarded_table(FmgrInfo *function, Oid table)
 	old = MemoryContextSwitchTo(function->fn_mcxt);
 	guarded = palloc0_object(GuardedTable);
 	guarded->table = table;
-	foreach(cell, receiving_feeds(table))
+	foreach(cell, rp_receiving_feeds(table))
 	{
 		ReceivedRows *rows = palloc_object(ReceivedRows);
 
@@ -111,7 +113,7 @@ rp_guard_received_rows(PG_FUNCTION_ARGS)
 		if (rp_filter_covers(rows->filter, trigger->tg_trigslot) ||
 			(TRIGGER_FIRED_BY_UPDATE(trigger->tg_event) &&
 			 rp_filter_covers(rows->filter, trigger->tg_newslot)))
-			write_refuse(rows->feed, "write");
+			rp_received_write_refuse(rows->feed, "write");
 	}
 	return PointerGetDatum(NULL);
 }
@@ -123,6 +125,31 @@ is_guarded(Oid table)
 	return OidIsValid(get_trigger_oid(table, RP_RECEIVED_TRIGGER, true));
 }
 
+static void
+truncate_check(Oid table)
+{
+	const List *feeds = is_guarded(table) ? rp_receiving_feeds(table) : NIL;
+
+	if (feeds != NIL)
+		rp_received_write_refuse(linitial(feeds), "truncate");
+}
+
+/* A subscription takes that lock only for TRUNCATE, which passes no hook. */
+void
+rp_feed_subscription_check(void)
+{
+	const ListCell *cell;
+
+	foreach(cell, rp_xact_locked_exclusively() ? rp_written_tables() : NIL)
+	{
+		LOCKTAG tag;
+
+		SET_LOCKTAG_RELATION(tag, MyDatabaseId, lfirst_oid(cell));
+		if (rp_lock_is_held(&tag, AccessExclusiveLock))
+			truncate_check(lfirst_oid(cell));
+	}
+}
+
 void
 rp_feed_truncate_utility(RpUtilityCall *call)
 {
@@ -131,12 +158,7 @@ rp_feed_truncate_utility(RpUtilityCall *call)
 	foreach(cell, rp_in_worker
 					  ? NIL
 					  : rp_truncated_tables(castNode(TruncateStmt, call->planned->utilityStmt)))
-	{
-		const List *feeds = is_guarded(lfirst_oid(cell)) ? receiving_feeds(lfirst_oid(cell)) : NIL;
-
-		if (feeds != NIL)
-			write_refuse(linitial(feeds), "truncate");
-	}
+		truncate_check(lfirst_oid(cell));
 	rp_utility_continue(call);
 }
 

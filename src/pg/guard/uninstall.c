@@ -128,13 +128,14 @@ feeds_remove(void)
 {
 	ListCell *cell;
 
+	/* first, because the trigger cannot be dropped while its partner exists */
+	if (rp_labeled_objects(RP_PARTNER_PROVIDER) != NIL)
+		command_run("DROP SCHEMA IF EXISTS " RP_FEEDS_SCHEMA " CASCADE");
 	foreach(cell, rp_catalog_oids("SELECT tgrelid FROM pg_trigger WHERE tgparentid = 0"
 								  " AND tgname = '" RP_RECEIVED_TRIGGER "'"
 								  " AND tgfoid = to_regproc('" RP_RECEIVED_FUNCTION "')"))
 		command_run(psprintf("DROP TRIGGER " RP_RECEIVED_TRIGGER " ON %s",
 							 rp_relation_name(lfirst_oid(cell))));
-	if (rp_labeled_objects(RP_PARTNER_PROVIDER) != NIL)
-		command_run("DROP SCHEMA IF EXISTS " RP_FEEDS_SCHEMA " CASCADE");
 }
 
 void

@@ -48,6 +48,7 @@
 #include "support/error_text.h"
 #include "support/replica_trigger.h"
 #include "support/settings.h"
+#include "tables/feed_label.h"
 #include "tables/repack.h"
 
 /* Triggers fire when this many rows are waiting, or at the end of the transaction. */
@@ -107,13 +108,15 @@ rp_triggers_in(Relation rel)
 /*
  * Return whether a trigger fires for rows of other nodes. Those of foreign keys and of deferrable
  * constraints are internal: the origin has checked foreign keys, and deferred.c checks the others.
+ * That of a received table only refuses the writes of clients.
  */
 static bool
 is_replicated(const Trigger *trigger)
 {
 	return rp_trigger_fires_on_replica(trigger) && !trigger->tgisinternal &&
 		   TRIGGER_FOR_ROW(trigger->tgtype) && TRIGGER_FOR_AFTER(trigger->tgtype) &&
-		   !TRIGGER_FOR_TRUNCATE(trigger->tgtype) && !rp_is_repack_trigger(trigger);
+		   !TRIGGER_FOR_TRUNCATE(trigger->tgtype) && !rp_is_repack_trigger(trigger) &&
+		   strcmp(trigger->tgname, RP_RECEIVED_TRIGGER) != 0;
 }
 
 static Event *

@@ -9,10 +9,24 @@
 
 #include "access/tableam.h"
 #include "commands/tablecmds.h"
+#include "commands/trigger.h"
 #include "miscadmin.h"
 #include "storage/lock.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
+
+/* Like ALTER TABLE ... ENABLE ALWAYS TRIGGER, but without a check of rights, or an event trigger.
+ */
+static inline void
+rp_trigger_enable_always(Relation table, const char *name)
+{
+#if PG_VERSION_NUM >= 160000
+	EnableDisableTrigger(table, name, InvalidOid, TRIGGER_FIRES_ALWAYS, false, true,
+						 ShareRowExclusiveLock);
+#else
+	EnableDisableTrigger(table, name, TRIGGER_FIRES_ALWAYS, false, ShareRowExclusiveLock);
+#endif
+}
 
 /* Begin a sequential scan of a table, without scan keys. */
 static inline TableScanDesc

@@ -37,6 +37,7 @@
 #include "catalog/pg_transform.h"
 #include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
+#include "commands/trigger.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
@@ -57,6 +58,7 @@
 #include "support/hash_table.h"
 #include "support/pinned_settings.h"
 #include "support/texts.h"
+#include "tables/feed_label.h"
 #include "tables/repack.h"
 
 /* A catalog, and the object that each of its rows describes. */
@@ -184,6 +186,7 @@ static void source_read(Reading *reading, const Source *source);
 static Oid row_oid(Relation catalog, HeapTuple row, const char *column);
 static bool row_counts(const Reading *reading, Relation catalog, HeapTuple row);
 static HeapTuple column_own(HeapTuple row);
+static HeapTuple row_shown(Oid catalog, HeapTuple row);
 static Object *object_list(Reading *reading, const ObjectAddress *address, Oid relation);
 static bool object_counts(Reading *reading, const ObjectAddress *address);
 static Oid table_of(Oid relation);
@@ -365,8 +368,8 @@ source_read(Reading *reading, const Source *source)
 		if (object != NULL && object->listed != NULL && object->listed->hash != RP_NOT_COMPARED)
 		{
 			facts_add(reading, object->listed,
-					  rp_catalog_facts(reader, id == AttributeRelationId ? column_own(row) : row,
-									   address.objectId, object->relation));
+					  rp_catalog_facts(reader, row_shown(id, row), address.objectId,
+									   object->relation));
 			order_add(reading, id, row, object);
 			if (id == ConstraintRelationId && reading->with_names)
 				object->listed->portable =
@@ -472,6 +475,20 @@ column_own(HeapTuple row)
 		((Form_pg_attribute) GETSTRUCT(row))->attidentity = '\0';
 	}
 	return row;
+}
+
+/* Return a row as it is compared. Each member sets the mode of a received table's trigger itself.
+ */
+static HeapTuple
+row_shown(Oid catalog, HeapTuple row)
+{
+	if (catalog == TriggerRelationId &&
+		strcmp(NameStr(((Form_pg_trigger) GETSTRUCT(row))->tgname), RP_RECEIVED_TRIGGER) == 0)
+	{
+		row = heap_copytuple(row);
+		((Form_pg_trigger) GETSTRUCT(row))->tgenabled = TRIGGER_FIRES_ON_ORIGIN;
+	}
+	return catalog == AttributeRelationId ? column_own(row) : row;
 }
 
 /* Return the identity of an object, or NULL. For a transform, the server's words have changed. */
