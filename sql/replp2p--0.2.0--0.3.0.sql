@@ -154,7 +154,7 @@ CREATE OR REPLACE VIEW replp2p.tables AS
 			SELECT EXISTS (SELECT FROM replp2p.excluded_tables e WHERE e.relation = c.oid) AS excluded
 		 ) x
 		 LEFT JOIN LATERAL (
-			-- FULL: the primary key identifies, the rest of the old row comes with it;
+			-- FULL: a second key or the primary key identifies, the rest of the old row comes with it;
 			-- generated columns are not sent, so a key with one is none
 			SELECT CASE WHEN i.indisprimary THEN 'primary key' ELSE n.relname::text END AS identity
 			FROM pg_catalog.pg_index i
@@ -164,7 +164,8 @@ CREATE OR REPLACE VIEW replp2p.tables AS
 			  AND NOT i.indisexclusion
 			  AND CASE c.relreplident WHEN 'i' THEN i.indisreplident
 									  WHEN 'n' THEN false
-									  ELSE i.indisprimary
+									  ELSE i.indisreplident OR (i.indisprimary AND NOT EXISTS (
+										SELECT FROM pg_catalog.pg_index o WHERE o.indrelid = c.oid AND o.indisreplident))
 				  END
 			  AND NOT EXISTS (
 				SELECT FROM pg_catalog.pg_attribute a
@@ -248,7 +249,8 @@ CREATE OR REPLACE FUNCTION replp2p.get_dumped_settings() RETURNS SETOF replp2p.r
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 	SELECT format('%s.%I', c.relnamespace::regnamespace, c.relname) AS table_name, s.kind,
 		   coalesce(a.attname, '') AS column_name, s.setting, s.function_name, NULL::text AS error_message,
-		   c.relreplident = 'i' AS has_identity_index, NULL::oid AS relation
+		   EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisreplident) AS has_identity_index,
+		   NULL::oid AS relation
 	FROM ((SELECT DISTINCT ON (relation, column_number, kind)
 				  relation, column_number, CASE column_name WHEN '' THEN 'handler' ELSE 'merge' END AS kind,
 				  setting, function_name
@@ -782,6 +784,21 @@ GRANT EXECUTE ON FUNCTION
 	replp2p.discard_displaced(regclass, jsonb)
 	TO PUBLIC;
 GRANT SELECT ON replp2p.lost_work, replp2p.lost_work_history TO PUBLIC;
+
+COMMENT ON COLUMN replp2p.waiting_rows.reason IS 'duplicate, filter, referenced, no partition, unsettled (displaced or being merged at the sender), or unfit, followed by the cause and the remedy.';
+
+-- No client may switch off the trigger of a received table (src/pg/feeds/guard_trigger.c).
+DO $$
+DECLARE
+	received regclass;
+BEGIN
+	FOR received IN SELECT tgrelid FROM pg_catalog.pg_trigger
+					WHERE tgname = 'replp2p_received' AND tgenabled <> 'A' ORDER BY tgparentid
+	LOOP
+		EXECUTE format('ALTER TABLE ONLY %s ENABLE ALWAYS TRIGGER replp2p_received', received);
+	END LOOP;
+END
+$$;
 
 -- Open sessions have plans that call the server's functions. A change of a schema discards all plans.
 UPDATE pg_catalog.pg_namespace SET nspname = nspname WHERE nspname = 'replp2p';

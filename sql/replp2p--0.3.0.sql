@@ -629,7 +629,8 @@ CREATE FUNCTION replp2p.get_dumped_settings() RETURNS SETOF replp2p.restored_set
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 	SELECT format('%s.%I', c.relnamespace::regnamespace, c.relname) AS table_name, s.kind,
 		   coalesce(a.attname, '') AS column_name, s.setting, s.function_name, NULL::text AS error_message,
-		   c.relreplident = 'i' AS has_identity_index, NULL::oid AS relation
+		   EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisreplident) AS has_identity_index,
+		   NULL::oid AS relation
 	FROM ((SELECT DISTINCT ON (relation, column_number, kind)
 				  relation, column_number, CASE column_name WHEN '' THEN 'handler' ELSE 'merge' END AS kind,
 				  setting, function_name
@@ -1755,7 +1756,7 @@ CREATE VIEW replp2p.tables AS
 			SELECT EXISTS (SELECT FROM replp2p.excluded_tables e WHERE e.relation = c.oid) AS excluded
 		 ) x
 		 LEFT JOIN LATERAL (
-			-- FULL: the primary key identifies, the rest of the old row comes with it;
+			-- FULL: a second key or the primary key identifies, the rest of the old row comes with it;
 			-- generated columns are not sent, so a key with one is none
 			SELECT CASE WHEN i.indisprimary THEN 'primary key' ELSE n.relname::text END AS identity
 			FROM pg_catalog.pg_index i
@@ -1765,7 +1766,8 @@ CREATE VIEW replp2p.tables AS
 			  AND NOT i.indisexclusion
 			  AND CASE c.relreplident WHEN 'i' THEN i.indisreplident
 									  WHEN 'n' THEN false
-									  ELSE i.indisprimary
+									  ELSE i.indisreplident OR (i.indisprimary AND NOT EXISTS (
+										SELECT FROM pg_catalog.pg_index o WHERE o.indrelid = c.oid AND o.indisreplident))
 				  END
 			  AND NOT EXISTS (
 				SELECT FROM pg_catalog.pg_attribute a
@@ -3930,7 +3932,7 @@ COMMENT ON VIEW replp2p.waiting_rows IS 'the keys whose rows may differ from tho
 COMMENT ON COLUMN replp2p.waiting_rows.partner IS 'Name of the partner.';
 COMMENT ON COLUMN replp2p.waiting_rows.relation IS 'The table.';
 COMMENT ON COLUMN replp2p.waiting_rows.key IS 'The key; null for a role that cannot read the table.';
-COMMENT ON COLUMN replp2p.waiting_rows.reason IS 'duplicate, filter, referenced, no partition, or unsettled (displaced or being merged at the sender).';
+COMMENT ON COLUMN replp2p.waiting_rows.reason IS 'duplicate, filter, referenced, no partition, unsettled (displaced or being merged at the sender), or unfit, followed by the cause and the remedy.';
 COMMENT ON COLUMN replp2p.waiting_rows.since IS 'Since when it waits.';
 
 --

@@ -28,6 +28,7 @@
 #include "postgres.h"
 
 #include "feeds/guard.h"
+#include "feeds/guard_trigger.h"
 #include "guard/delay.h"
 #include "guard/repack.h"
 #include "guard/rewrite.h"
@@ -47,6 +48,7 @@
 #include "query/pinned_name.h"
 #include "schema/roles/one_server.h"
 #include "schema/run/script_settings.h"
+#include "schema/send/full_identity.h"
 #include "schema/send/key_index.h"
 #include "schema/send/publish.h"
 #include "schema/send/undeclared.h"
@@ -105,7 +107,7 @@ static const TypeSteps steps_by_type[] = {
 		.outer = {rp_writable_utility, rp_restored_key_utility, rp_placement_guard_utility,
 				  rp_shell_rows_utility},
 		.middle = {rp_sequences_logged_utility},
-		.inner = {rp_key_index_utility}},
+		.inner = {rp_key_index_utility, rp_full_identity_utility}},
 	{T_IndexStmt,
 		.outer = {rp_placement_guard_utility, rp_shell_rows_utility}},
 	{T_CreateTrigStmt,
@@ -225,6 +227,7 @@ rp_steps_list(const Node *statement, RpUtilityStep execute, RpUtilityStep steps[
 	*next++ = rp_script_settings_utility;
 	next = steps_append(next, own->inner);
 	*next++ = rp_undeclared_utility;
+	*next++ = rp_guard_trigger_utility;
 	*next++ = execute;
 	Assert(next - steps <= RP_MAX_STEPS);
 }

@@ -52,6 +52,7 @@
 
 #include "access/table.h"
 #include "access/xact.h"
+#include "catalog/indexing.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
@@ -84,6 +85,7 @@
 #include "server/compat_indexes.h"
 #include "server/compat_values.h"
 #include "support/own_lock.h"
+#include "tables/replica_identity.h"
 #include "tables/replicated.h"
 #include "versions/log_pass.h"
 #include "versions/xid_versions.h"
@@ -458,6 +460,20 @@ rp_handler_needs_old_rows(const RpHandlerRow *row)
 		   strcmp(row->setting, handler_names[RP_BY_COLUMN]) == 0;
 }
 
+/* No command can do this: REPLICA IDENTITY FULL would also remove the mark of the second key. */
+static void
+full_store(Oid relid)
+{
+	Relation catalog = table_open(RelationRelationId, RowExclusiveLock);
+	HeapTuple row = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(relid));
+
+	Assert(((Form_pg_class) GETSTRUCT(row))->relreplident == REPLICA_IDENTITY_INDEX);
+	((Form_pg_class) GETSTRUCT(row))->relreplident = REPLICA_IDENTITY_FULL;
+	CatalogTupleUpdate(catalog, &row->t_self, row);
+	table_close(catalog, RowExclusiveLock);
+	CommandCounterIncrement();
+}
+
 /* Set REPLICA IDENTITY FULL unless the table has it. Locks the table exclusively. */
 bool
 rp_replica_identity_set_full(Oid relid)
@@ -467,6 +483,7 @@ rp_replica_identity_set_full(Oid relid)
 	bool by_key = identity == REPLICA_IDENTITY_DEFAULT ||
 				  (identity == REPLICA_IDENTITY_INDEX &&
 				   RelationGetReplicaIndex(rel) == rp_primary_key_index(rel));
+	bool has_second_key = rp_relation_has_second_key(rel);
 	char *name = rp_pinned_name(RelationGetRelid(rel));
 	RpOwner before;
 	int level;
@@ -474,13 +491,18 @@ rp_replica_identity_set_full(Oid relid)
 	table_close(rel, NoLock);
 	if (identity == REPLICA_IDENTITY_FULL)
 		return false;
+	if (has_second_key)
+	{
+		full_store(relid);
+		return true;
+	}
 	if (!by_key)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("replica identity of table %s is not its primary key", name),
 				errdetail("A counter and the handler by_column need REPLICA IDENTITY FULL, so that "
 						  "updates contain the old values."),
-				errhint("Set REPLICA IDENTITY DEFAULT for the table on every node, and try "
-						"again."));
+				errhint("Give the table a primary key and REPLICA IDENTITY DEFAULT on every node, "
+						"and try again."));
 	/*
 	 * Each node runs this command itself. If it were replicated, it would be a superuser's command,
 	 * which other nodes may refuse.
@@ -681,7 +703,8 @@ row_resolve_late(RpNode *node, RpHandlerEntry *entry)
 	if (!needs_full)
 		return;
 	rel = table_open(entry->relid, NoLock);
-	by_key = rel->rd_rel->relreplident == REPLICA_IDENTITY_DEFAULT;
+	by_key =
+		rel->rd_rel->relreplident == REPLICA_IDENTITY_DEFAULT || rp_relation_has_second_key(rel);
 	table_close(rel, NoLock);
 	if (by_key)
 		(void) rp_replica_identity_set_full(entry->relid);

@@ -166,8 +166,8 @@ bool rp_handler_needs_old_rows(const RpHandlerRow *row);
 /*
  * Set REPLICA IDENTITY FULL for a table, so that its updates carry the old values. Return false if
  * it was already set. Raises an ERROR if the table has REPLICA IDENTITY NOTHING, or a replica
- * identity index other than the primary key. Locks the table exclusively. The caller must have
- * called rp_catalog_open().
+ * identity index but no primary key. The table keeps its key. Locks the table exclusively. Unless
+ * the table has a second key, the caller must have called rp_catalog_open().
  */
 bool rp_replica_identity_set_full(Oid relid);
 /* Return how many committed transactions of this process have changed replp2p.table_handlers. */

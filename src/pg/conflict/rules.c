@@ -61,6 +61,7 @@ static void function_required(Oid function, const char *name, Relation rel);
 static AttrNumber column_required(Relation rel, const char *column, RpMergeKind merge);
 static void counter_and_custom_refuse(Oid relid, const List *present, const RpRule *rule);
 static void placed_refuse(Oid relid, const RpRule *rule);
+static void second_key_check(RpNode *node, Oid relid);
 static void change_publish(RpHandlerRow *row, Oid relid);
 
 RpRules
@@ -144,6 +145,8 @@ rp_rule_set(RpRules *rules, Oid relid, const RpRule *rule, Oid function)
 	placed_refuse(relid, rule);
 	if (strcmp(rule->setting, "by_statement") == 0)
 		rp_protocol_required(rules->node, P2P_PROTOCOL_SHAPES, "the conflict handler by_statement");
+	if (rp_handler_needs_old_rows(rule))
+		second_key_check(rules->node, relid);
 	rp_catalog_open(&catalog);
 	change_publish(&row, relid);
 	(void) rp_handler_entry_add(rules->node, &row, relid, attno, NULL);
@@ -302,6 +305,18 @@ placed_refuse(Oid relid, const RpRule *rule)
 			errmsg("table \"%s\" must be on all nodes to have a conflict handler or a column merge",
 				   get_rel_name(relid)),
 			errhint("Call replp2p.set_placement() with replicas => NULL first."));
+}
+
+/* ERROR if some members could not give the table REPLICA IDENTITY FULL. */
+static void
+second_key_check(RpNode *node, Oid relid)
+{
+	Relation rel = table_open(relid, NoLock);
+
+	if (rp_relation_has_second_key(rel))
+		rp_protocol_required(node, P2P_PROTOCOL_SECOND_KEYS,
+							 "this rule with REPLICA IDENTITY USING INDEX");
+	table_close(rel, NoLock);
 }
 
 /*

@@ -21,6 +21,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
+#include "feeds/key_hint.h"
 #include "feeds/table.h"
 #include "query/catalog.h"
 #include "support/texts.h"
@@ -205,10 +206,8 @@ leaves_bind(RpFeedTable *table)
 static void
 filter_key_check(const RpFeedTable *table, const List *key)
 {
-	const char *name = rp_relation_name(RelationGetRelid(table->rel));
 	List *lacking = NIL;
 	const ListCell *cell;
-	const char *index;
 
 	foreach(cell, table->filter)
 	{
@@ -217,13 +216,12 @@ filter_key_check(const RpFeedTable *table, const List *key)
 	}
 	if (lacking == NIL)
 		return;
-	index = quote_identifier(psprintf("%.50s_feed_key", RelationGetRelationName(table->rel)));
 	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			errmsg("the key of table \"%s\" lacks columns of the filter: %s",
 				   RelationGetRelationName(table->rel), names_text(lacking)),
-			errhint("Make them NOT NULL, and run: CREATE UNIQUE INDEX %s ON %s (%s, %s); "
-					"ALTER TABLE %s REPLICA IDENTITY USING INDEX %s",
-					index, name, names_text(lacking), names_text(key), name, index));
+			errhint("To add them, run: %s",
+					rp_key_commands(RelationGetRelid(table->rel), lacking,
+									names_text(list_concat_copy(lacking, key)))));
 }
 
 void

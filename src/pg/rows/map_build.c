@@ -384,7 +384,7 @@ map_key(RpRelationMap *map, Relation rel, bool other_key)
 static Oid
 key_index_find(Relation rel, const Bitmapset *wanted)
 {
-	Oid preferred = RelationGetReplicaIndex(rel);
+	Oid preferred = rp_relation_key_index(rel);
 	Oid result = InvalidOid;
 	ListCell *cell;
 

@@ -7,6 +7,10 @@
  * sent. A key WITHOUT OVERLAPS is not usable either, since its index has no order. Without a usable
  * key, all values of a row identify it (apply/write/keyless.c).
  *
+ * A table can have FULL and also a *second key*: an index that is still marked as its replica
+ * identity. That index is then the key. No command gives this state, and the server ignores the
+ * mark (schema/send/full_identity.c).
+ *
  * Types. A column is sent in binary if its type (the base type of a domain, the element type of an
  * array) is a base type that has the same oid on every server, and whose bytes mean the same
  * everywhere. Types that contain oids, transaction ids or node trees do not. All other columns are
@@ -63,15 +67,47 @@ rp_has_constraint_index(Relation relation)
 	return has;
 }
 
+/* With FULL, newer servers let a column of a marked index become nullable. */
+static bool
+is_marked(Relation relation, Oid index)
+{
+	HeapTuple tuple = SearchSysCache1(INDEXRELID, ObjectIdGetDatum(index));
+	const FormData_pg_index *form;
+	bool marked;
+
+	if (tuple == NULL)
+		return false;
+	form = (const FormData_pg_index *) GETSTRUCT(tuple);
+	marked = form->indisreplident && form->indisvalid;
+	for (int i = 0; marked && i < form->indnkeyatts; i++)
+		marked = TupleDescAttr(RelationGetDescr(relation), form->indkey.values[i] - 1)->attnotnull;
+	ReleaseSysCache(tuple);
+	return marked;
+}
+
 Oid
 rp_relation_key_index(Relation relation)
 {
-	Oid index;
+	List *indexes = RelationGetIndexList(relation); /* sets rd_pkindex and rd_replidindex */
+	bool is_full = relation->rd_rel->relreplident == REPLICA_IDENTITY_FULL;
+	Oid index = is_full ? relation->rd_pkindex : relation->rd_replidindex;
+	const ListCell *cell;
 
-	list_free(RelationGetIndexList(relation)); /* sets rd_pkindex and rd_replidindex */
-	index = relation->rd_rel->relreplident == REPLICA_IDENTITY_FULL ? relation->rd_pkindex
-																	: relation->rd_replidindex;
+	foreach(cell, is_full ? indexes : NIL)
+	{
+		if (lfirst_oid(cell) != index && is_marked(relation, lfirst_oid(cell)))
+			index = lfirst_oid(cell);
+	}
+	list_free(indexes);
 	return OidIsValid(index) && !rp_index_is_temporal(index) ? index : InvalidOid;
+}
+
+bool
+rp_relation_has_second_key(Relation relation)
+{
+	Oid index = rp_relation_key_index(relation);
+
+	return OidIsValid(index) && OidIsValid(relation->rd_pkindex) && index != relation->rd_pkindex;
 }
 
 /* Return the attribute numbers (from 1) of the table's key; empty if it has no usable one. */

@@ -18,10 +18,12 @@
 Bitmapset *rp_relation_key(Relation relation);
 /*
  * Return the index of a table's key, or InvalidOid if there is none. That is the replica identity
- * index, or the primary key under REPLICA IDENTITY FULL. rp_relation_key() may still find the key
- * unusable, for example because it has a generated column.
+ * index. Under REPLICA IDENTITY FULL, it is the second key, or else the primary key.
+ * rp_relation_key() may still find the key unusable, for example because it has a generated column.
  */
 Oid rp_relation_key_index(Relation relation);
+/* Return whether a table has a primary key, but another index is its key. */
+bool rp_relation_has_second_key(Relation relation);
 /*
  * Return whether index, the index of a key, was defined WITHOUT OVERLAPS (PostgreSQL 18 and later).
  */

@@ -41,6 +41,7 @@
 #include "server/compat_tables.h"
 #include "support/attempt.h"
 #include "support/pinned_settings.h"
+#include "tables/replica_identity.h"
 #include "transfer/key_table.h"
 #include "transfer/receive_table.h"
 
@@ -309,7 +310,7 @@ listed_rows_delete(Relation rel)
 	RpOwner before;
 
 	/* in a first join, the table has no index yet */
-	if (rel->rd_rel->relreplident != REPLICA_IDENTITY_INDEX)
+	if (rel->rd_rel->relreplident != REPLICA_IDENTITY_INDEX && !rp_relation_has_second_key(rel))
 		return rp_key_table_delete(rel, true);
 	rp_table_key(rel, &lookup.key);
 	index = index_open(lookup.key.index, AccessShareLock);

@@ -94,6 +94,7 @@
 #include "server/row_routing.h"
 #include "support/atomic_max.h"
 #include "support/own_lock.h"
+#include "tables/replica_identity.h"
 #include "wal/local_deletes.h"
 
 StaticAssertDecl(RP_DELETE_BUCKETS % 64 == 0, "RP_DELETE_EVERY is bit 0 of the last word");
@@ -286,6 +287,17 @@ key_compare(void *arg, TupleTableSlot *row)
 		row_moves(watch, row);
 }
 
+/* Add the columns of a second key (tables/replica_identity.c), numbered as in a plan. */
+static Bitmapset *
+marked_columns_add(Relation rel, Bitmapset *columns)
+{
+	const Bitmapset *key = rp_relation_has_second_key(rel) ? rp_relation_key(rel) : NULL;
+
+	for (int attno = -1; (attno = bms_next_member(key, attno)) >= 0;)
+		columns = bms_add_member(columns, attno - FirstLowInvalidHeapAttributeNumber);
+	return columns;
+}
+
 /* Announce a table as soon as a statement changes the key or the partition of one of its rows. */
 static void
 updates_watch(ResultRelInfo *target, EState *estate)
@@ -307,6 +319,8 @@ updates_watch(ResultRelInfo *target, EState *estate)
 	old = MemoryContextSwitchTo(estate->es_query_cxt);
 	key = RelationGetIndexAttrBitmap(rel, is_full ? INDEX_ATTR_BITMAP_PRIMARY_KEY
 												  : INDEX_ATTR_BITMAP_IDENTITY_KEY);
+	if (is_full)
+		key = marked_columns_add(rel, key);
 	watch = palloc_object(KeyWatch);
 	*watch = (KeyWatch) {target, bms_union(key, rp_bound_columns(rel))};
 	MemoryContextSwitchTo(old);

@@ -177,6 +177,28 @@ using_note(const Table *table, const RpColumn *column)
 	return true;
 }
 
+/* Return the index that a part of a command makes the replica identity, or NULL. */
+static const char *
+identity_index(const AlterTableCmd *part)
+{
+	return part->subtype == AT_ReplicaIdentity ? castNode(ReplicaIdentityStmt, part->def)->name
+											   : NULL;
+}
+
+bool
+rp_key_is_extended(const Node *statement, const RpColumns *before, const RpColumns *now)
+{
+	const Bitmapset *former = rp_columns_key(before);
+	const ListCell *cell;
+
+	foreach(cell, parts_of(statement))
+	{
+		if (identity_index(lfirst(cell)) != NULL)
+			return former != NULL && bms_subset_compare(former, rp_columns_key(now)) == BMS_SUBSET1;
+	}
+	return false;
+}
+
 /* ALTER TABLE renames nothing, so a column is the same one if it has its name and number. */
 static void
 table_compare(const Table *table)
@@ -188,6 +210,8 @@ table_compare(const Table *table)
 		last->file != table->now.columns->file && can_rewrite(table->command->statement);
 	alteration->changes_key =
 		!bms_equal(rp_columns_key(&table->before), rp_columns_key(&table->now));
+	alteration->extends_key =
+		rp_key_is_extended(table->command->statement, &table->before, &table->now);
 	for (const RpColumn *old = table->before.columns; old <= last && old->number > 0; old++)
 	{
 		const RpColumn *new = column_named(&table->now, old->name);
@@ -284,6 +308,9 @@ part_foresee(const Table *table, const AlterTableCmd *part)
 		addition_foresee(alteration, definition);
 	else if (part->subtype == AT_DropConstraint)
 		alteration->changes_key |= is_key_constraint(alteration->table, part->name);
+	else if (identity_index(part) != NULL)
+		alteration->extends_key |=
+			alteration->had_key && !is_key_constraint(alteration->table, identity_index(part));
 	else if (part->subtype == AT_DropColumn && column != NULL)
 		column_dropped(table, column);
 	else if (part->subtype == AT_DropExpression && column != NULL)

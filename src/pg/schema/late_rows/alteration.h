@@ -19,6 +19,7 @@ typedef struct RpAlteration
 	bool mixes_columns;   /* a USING reads another column than its own */
 	bool had_key;
 	bool changes_key;
+	bool extends_key; /* see rp_key_is_extended() */
 	bool drops_key_column;
 	List *dropped; /* char *: the names of all dropped columns */
 } RpAlteration;
@@ -32,6 +33,10 @@ bool rp_alteration_is_possible(const Node *statement);
 List *rp_alterations_find(const RpTableCommand *command, bool has_written);
 /* The same before it runs. This can overlook a fact, and raises the errors of its expressions. */
 List *rp_alterations_foresee(const RpTableCommand *command);
+
+/* Return whether REPLICA IDENTITY USING INDEX has added columns to a table's key, and removed none.
+ */
+bool rp_key_is_extended(const Node *statement, const RpColumns *before, const RpColumns *now);
 
 /* What the existing rows of a table get in a new column. */
 typedef enum RpAddedValues

@@ -65,6 +65,7 @@ rows_find(Oid catalog, Oid index, AttrNumber column, Oid oid)
 static Form_pg_index
 key_find(Form_pg_class class)
 {
+	Form_pg_index primary = NULL;
 	ListCell *cell;
 
 	foreach(cell,
@@ -74,13 +75,15 @@ key_find(Form_pg_class class)
 
 		if (index->indisexclusion)
 			continue;
-		if (class->relreplident == REPLICA_IDENTITY_INDEX
-				? index->indisreplident
-				: class->relreplident != REPLICA_IDENTITY_NOTHING && index->indisprimary &&
-					  index->indimmediate)
+		if (index->indisreplident)
 			return index;
+		if (index->indisprimary && index->indimmediate)
+			primary = index;
 	}
-	return NULL;
+	return class->relreplident == REPLICA_IDENTITY_DEFAULT ||
+				   class->relreplident == REPLICA_IDENTITY_FULL
+			   ? primary
+			   : NULL;
 }
 
 /* Return the value that a column has in rows older than the column, as the text of an array. */

@@ -11,6 +11,9 @@
  * ways: in tables with conflict handlers or merges. Displaced rows are converted column by column
  * (conflict/stored_rows.c), and nobody sends values for them.
  *
+ * Those versions also refer to their rows by the key. So such a table is reloaded if its key gets
+ * further columns, as the filter of a feed can need. It cannot get any other key.
+ *
  * For all other commands, see send/reload.c.
  */
 #include "postgres.h"
@@ -90,7 +93,8 @@ rp_alteration_need(const RpAlteration *alteration)
 		(alteration->adds_varying &&
 		 (!alteration->had_key || alteration->changes_key || !rp_fill_fits() ||
 		  rp_led_shared() != NIL || rp_table_aside(table) != RP_NOT_ASIDE)) ||
-		(alteration->rewrites && has_unconvertible_versions(alteration)))
+		(alteration->rewrites && has_unconvertible_versions(alteration)) ||
+		(alteration->extends_key && rp_table_has_other_versions(table)))
 		return RP_NEEDS_RELOAD;
 	if (alteration->changes_key && has_provisional_values(table))
 		return RP_NEEDS_FINAL_VALUES;

@@ -43,11 +43,15 @@
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 
+#include "p2p_version.h"
+
 #include "conflict/stored_rows.h"
 #include "node/progress/progress.h"
+#include "node/status/protocol.h"
 #include "query/catalog.h"
 #include "schema/command.h"
 #include "schema/late_rows/added_value.h"
+#include "schema/late_rows/alteration.h"
 #include "schema/late_rows/renamed.h"
 #include "schema/late_rows/retype.h"
 #include "schema/late_rows/rewrite.h"
@@ -297,7 +301,10 @@ key_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new, u
 		CacheInvalidateRelcacheByRelid(rp_catalog_table("table_changes"));
 	if (nkeys == 0 || !differs)
 		return;
-	if (note->made == NULL)
+	if (note->made == NULL &&
+		(rp_protocol_group(note->node) < P2P_PROTOCOL_SECOND_KEYS ||
+		 !rp_key_is_extended(note->command->statement, &(RpColumns) {.columns = old, .n = nold},
+							 &(RpColumns) {.columns = new, .n = nnew})))
 		rp_rewrite_refuse_key(new->relation);
 	change_insert(note, RP_TABLE_KEY, new, "", rp_texts_join(names), true);
 }
