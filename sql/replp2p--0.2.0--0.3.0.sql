@@ -783,5 +783,21 @@ GRANT EXECUTE ON FUNCTION
 	TO PUBLIC;
 GRANT SELECT ON replp2p.lost_work, replp2p.lost_work_history TO PUBLIC;
 
+DROP FUNCTION replp2p.receive_table(name, regclass, jsonb);
+CREATE FUNCTION replp2p.receive_table(partner name, relation regclass, filter jsonb DEFAULT NULL, columns text[] DEFAULT NULL,
+	deletes boolean DEFAULT true, replace boolean DEFAULT false) RETURNS void
+LANGUAGE C AS 'MODULE_PATHNAME', 'rp_receive_table';
+COMMENT ON FUNCTION replp2p.receive_table(name, regclass, jsonb, text[], boolean, boolean) IS
+'make a table, or some of its rows, a read-only copy of what a partner sends';
+
+DO $$
+BEGIN
+	EXECUTE format('REVOKE ALL ON FUNCTION replp2p.receive_table FROM %s',
+				   (SELECT concat_ws(', ', 'PUBLIC', string_agg(DISTINCT quote_ident(rolname), ', '))
+					FROM pg_default_acl, aclexplode(defaclacl) a JOIN pg_roles r ON r.oid = a.grantee
+					WHERE rolname <> current_user));
+END
+$$;
+
 -- Open sessions have plans that call the server's functions. A change of a schema discards all plans.
 UPDATE pg_catalog.pg_namespace SET nspname = nspname WHERE nspname = 'replp2p';

@@ -3860,9 +3860,10 @@ LANGUAGE C AS 'MODULE_PATHNAME', 'rp_send_table';
 COMMENT ON FUNCTION replp2p.send_table(name, regclass, jsonb, text[]) IS
 'let a partner receive a table, or some of its rows and columns';
 
-CREATE FUNCTION replp2p.receive_table(partner name, relation regclass, filter jsonb DEFAULT NULL) RETURNS void
+CREATE FUNCTION replp2p.receive_table(partner name, relation regclass, filter jsonb DEFAULT NULL, columns text[] DEFAULT NULL,
+	deletes boolean DEFAULT true, replace boolean DEFAULT false) RETURNS void
 LANGUAGE C AS 'MODULE_PATHNAME', 'rp_receive_table';
-COMMENT ON FUNCTION replp2p.receive_table(name, regclass, jsonb) IS
+COMMENT ON FUNCTION replp2p.receive_table(name, regclass, jsonb, text[], boolean, boolean) IS
 'make a table, or some of its rows, a read-only copy of what a partner sends';
 
 CREATE FUNCTION replp2p.stop_table(partner name, relation regclass) RETURNS void

@@ -176,15 +176,19 @@ p2p_put_feed_column(P2pWriter *w, const P2pFeedColumn *column)
 {
 	block_put(w, column->name);
 	p2p_put_u8(w, column->is_key);
-	p2p_put_u8(w, column->is_fixed);
+	p2p_put_u8(w, column->is_key ? column->is_fixed : column->is_withdrawn);
 }
 
 void
 p2p_get_feed_column(P2pReader *r, P2pFeedColumn *column)
 {
+	bool flag;
+
 	column->name = block_get(r, P2P_FEED_MAX_NAME);
 	column->is_key = p2p_get_bool(r);
-	column->is_fixed = p2p_get_bool(r);
+	flag = p2p_get_bool(r);
+	column->is_fixed = column->is_key && flag;
+	column->is_withdrawn = !column->is_key && flag;
 }
 
 void

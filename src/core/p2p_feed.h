@@ -18,7 +18,7 @@
  *				block piece
  *	  part		block schema, block table, u8 outcome, 16 digest, block columns, bool compares,
  *				block entries, u8 step, varint checked, block listed, block cursor, bool is_last
- *	  column	block name, bool is_key, bool is_fixed
+ *	  column	block name, bool is_key, bool: is_fixed for the key, and otherwise is_withdrawn
  *	  entry		bool has_row, bool is_unsettled, block key, block row
  *	  tuple		for each value: varint 0 for NULL, or else 1 + its length, and its text
  *	  position	16 lineage, u32 released, varint n,
@@ -130,7 +130,8 @@ typedef struct P2pFeedColumn
 {
 	P2pBlock name;
 	bool is_key;
-	bool is_fixed; /* the sender's filter has one value for it, so the receiver may lack it */
+	bool is_fixed;     /* the sender's filter has one value for it, so the receiver may lack it */
+	bool is_withdrawn; /* it is no longer sent: its values are NULL, and mean the default */
 } P2pFeedColumn;
 
 /* The row of a key, or that there is none. */

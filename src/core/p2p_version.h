@@ -53,6 +53,8 @@
 #define P2P_PROTOCOL_SHAPES 3
 /* From this version on, orphans are displaced, and nodes send exemptions of foreign keys. */
 #define P2P_PROTOCOL_EXEMPTIONS 3
+/* From this version on, the labels of feeds have only ids (pg/feeds/labels.c). */
+#define P2P_PROTOCOL_PRIVATE_FEEDS 3
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

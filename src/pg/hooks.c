@@ -37,8 +37,8 @@
 #include "storage/ipc.h"
 
 #include "conflict/displaced_discard.h"
+#include "feeds/alterations.h"
 #include "feeds/definitions.h"
-#include "feeds/guard.h"
 #include "guard/delay.h"
 #include "guard/keyless.h"
 #include "guard/large_objects.h"

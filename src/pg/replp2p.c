@@ -18,7 +18,7 @@
 #include "p2p_crypto.h"
 
 #include "hooks.h"
-#include "feeds/definitions.h"
+#include "feeds/labels.h"
 #include "leader/writable.h"
 #include "node/lifecycle/launcher.h"
 #include "node/lifecycle/standby.h"

@@ -27,6 +27,7 @@
  */
 #include "postgres.h"
 
+#include "feeds/alterations.h"
 #include "feeds/guard.h"
 #include "guard/delay.h"
 #include "guard/repack.h"
@@ -105,7 +106,11 @@ static const TypeSteps steps_by_type[] = {
 		.outer = {rp_writable_utility, rp_restored_key_utility, rp_placement_guard_utility,
 				  rp_shell_rows_utility},
 		.middle = {rp_sequences_logged_utility},
-		.inner = {rp_key_index_utility}},
+		.inner = {rp_feed_filters_utility, rp_key_index_utility}},
+	{T_AlterEnumStmt,
+		.inner = {rp_feed_filters_utility}},
+	{T_AlterObjectSchemaStmt,
+		.inner = {rp_feed_names_utility}},
 	{T_IndexStmt,
 		.outer = {rp_placement_guard_utility, rp_shell_rows_utility}},
 	{T_CreateTrigStmt,
@@ -148,7 +153,7 @@ static const TypeSteps steps_by_type[] = {
 		.inner = {rp_drops_database_utility}},
 	{T_RenameStmt,
 		.outer = {rp_one_server_database_utility},
-		.inner = {rp_feed_rename_utility, rp_drops_database_utility}},
+		.inner = {rp_feed_filters_utility, rp_feed_names_utility, rp_drops_database_utility}},
 	{T_DropdbStmt,
 		.outer = {rp_one_server_database_utility},
 		.inner = {rp_drops_database_utility}},

@@ -44,14 +44,15 @@ sub partners
 	$client->ddl("SELECT replp2p.add_partner('$server_name', dsn => '@{[ partner_dsn($server, $client_name) ]}')");
 }
 
-# Let a table flow, with the filters of the sender and of the receiver.
+# Let a table flow, with the filters of the sender and of the receiver, and further arguments of receive_table().
 sub flow
 {
 	my ($sender, $receiver_name, $receiver, $sender_name, $table, @filters) = @_;
 	my ($sent, $received) = map { defined $filters[$_] ? "'$filters[$_]'" : 'NULL' } 0, 1;
+	my $more = defined $filters[2] ? ", $filters[2]" : '';
 
 	$sender->ddl("SELECT replp2p.send_table('$receiver_name', '$table', $sent)");
-	$receiver->ddl("SET client_min_messages = error; SELECT replp2p.receive_table('$sender_name', '$table', $received)");
+	$receiver->ddl("SELECT replp2p.receive_table('$sender_name', '$table', $received$more)");
 }
 
 # Return a query for the rows of a table as one text, such as "(1,a) (2,b)".

@@ -19,7 +19,7 @@ arrives($shop, 'price', '(1)', 'a feed works');
 my $complete = $shop->sql('s', $TABLES);
 $shop->ddl('CREATE ROLE app; ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO app');
 $shop->ddl('DROP TABLE replp2p_feeds.handovers');
-isnt($shop->sql('t', $TABLES), $complete, 'the last step is missing');
+isnt($shop->sql('t', $TABLES), $complete, 'a step is missing');
 
 flow($hq, 'shop', $shop, 'hq', 'item');
 is($shop->sql($_, $TABLES), $complete, "the next definition runs it on $_, and grants nothing") foreach $shop->names;

@@ -60,7 +60,6 @@ my @cases = (
 
 		like(error_of($shop, $_), qr/received from partner "hq".*HINT/s, "a client cannot run $_")
 		  foreach 'INSERT INTO price VALUES (1, 1)', 'UPDATE price SET cents = 0', 'DELETE FROM price', 'TRUNCATE price';
-		like(error_of($hq, "ALTER TABLE price $_"), qr/the filter for partner "shop" uses it/, "nor $_") foreach 'DROP shop_id', 'RENAME shop_id TO s';
 		$hq->ddl(q{SELECT replp2p.stop_table('shop', 'price')});
 		ok(feed_state($shop, 's', 'not sent'), 'the receiver learns that a table is not sent any more');
 		$shop->ddl(q{SELECT replp2p.stop_table('hq', 'price'); UPDATE price SET cents = 2});
@@ -90,7 +89,7 @@ my @cases = (
 		$shop->ddl('CREATE TABLE stock (id int PRIMARY KEY, n int); INSERT INTO stock VALUES (1, 0), (3, 0)');
 		my ($commands) = error_of($hq, q{SELECT replp2p.send_table('shop', 'stock', '{"shop_id": 7}')}) =~ /HINT:.* run: ([^']*)/;
 		$hq->ddl($commands);
-		down('stock', '{"shop_id": 7}');
+		down('stock', '{"shop_id": 7}', undef, 'replace => true');
 		arrives($shop, 'stock', '(1,1)', 'the hint names the key that a filter needs');
 		$hq->sql('a', 'UPDATE stock SET shop_id = 15 - shop_id');
 		arrives($shop, 'stock', '(2,2)', 'rows move');
@@ -177,7 +176,7 @@ my @cases = (
 		my $sum = q{SELECT count(*), sum(hashtext(concat_ws(' ', day, id, v))) FROM event};
 		my sub same { ok($shop->eventually('s', $sum, $hq->sql('a', $sum)), $_[0]) or diag feeds_report($shop) }
 
-		down('event');
+		down('event', undef, undef, 'replace => true');
 		$hq->sql('a', "UPDATE event SET v = 'new' WHERE id LIKE '$_%'; DELETE FROM event WHERE id LIKE '%$_$_'") foreach 1 .. 3;
 		same('the receiver keeps, changes, loses and gains rows');
 		$hq->ddl('DROP TABLE event_1');

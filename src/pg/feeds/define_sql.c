@@ -8,32 +8,34 @@
 #include "postgres.h"
 
 #include "access/table.h"
-#include "access/tableam.h"
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "commands/trigger.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
-#include "utils/snapmgr.h"
 
 #include "feeds/feed_node.h"
-#include "feeds/guard.h"
+#include "feeds/former_feeds.h"
+#include "feeds/labels.h"
+#include "feeds/migration.h"
+#include "feeds/own_rows.h"
+#include "feeds/problems.h"
 #include "feeds/state.h"
 #include "feeds/state_tables.h"
 #include "link/dsn.h"
 #include "membership/setup.h"
 #include "membership/write_refusal.h"
 #include "node/status/events.h"
+#include "node/status/protocol.h"
 #include "query/pinned_name.h"
 #include "schema/send/publish.h"
 #include "schema/turn/lock.h"
-#include "server/compat_tables.h"
 #include "support/pinned_settings.h"
-#include "support/random.h"
 #include "support/texts.h"
 #include "tables/feed_label.h"
 
@@ -49,7 +51,7 @@ PG_FUNCTION_INFO_V1(rp_set_feed_node);
 typedef struct Defining
 {
 	RpNode *node;
-	RpFeedDefinitions definitions; /* a copy, with its own list of partners */
+	RpFeedDefinitions definitions; /* without the feeds */
 	int settings_level;
 } Defining;
 
@@ -65,12 +67,11 @@ defining_begin(const char *function)
 				errhint("A feed reads and writes tables without regard to their privileges."));
 	rp_write_require();
 	rp_schema_lock(defining.node, RP_SCHEMA_ALL);
-	defining.definitions = *rp_feed_definitions();
-	defining.definitions.partners = list_copy(defining.definitions.partners);
 	defining.settings_level = NewGUCNestLevel();
 	rp_setting_override("search_path", RP_PINNED_SEARCH_PATH);
-	if (defining.definitions.node != NULL)
-		rp_feed_state_migrate();
+	if (rp_partners_read()->node != NULL)
+		rp_feeds_migrate(defining.node);
+	defining.definitions = *rp_partners_read();
 	return defining;
 }
 
@@ -79,27 +80,6 @@ defining_end(const Defining *defining)
 {
 	AtEOXact_GUC(false, defining->settings_level);
 	return (Datum) 0;
-}
-
-static int64
-id_make(void)
-{
-	uint64 id;
-
-	rp_random(&id, sizeof(id));
-	return (int64) (id >> 1 | 1);
-}
-
-/* Replace a partner by a copy, and return that. ERROR if there is none. */
-static RpPartner *
-partner_edit(Defining *defining, const char *name)
-{
-	RpPartner *former = rp_partner_required(&defining->definitions, name);
-	RpPartner *partner = memcpy(palloc_object(RpPartner), former, sizeof(RpPartner));
-
-	defining->definitions.partners =
-		lappend(list_delete_ptr(defining->definitions.partners, former), partner);
-	return partner;
 }
 
 static void
@@ -139,6 +119,27 @@ role_revoke(const RpPartner *partner)
 									quote_identifier(partner->role)));
 }
 
+static void table_publish(Oid table, const List *feeds);
+
+/* A dump without rows has brought the tables and the labels, but no definitions. */
+static void
+state_prepare(RpNode *node)
+{
+	const ListCell *cell;
+
+	if (rp_labels_read(RP_PARTNER_PROVIDER, InvalidOid).tables == NIL)
+	{
+		rp_feed_state_create(node);
+		return;
+	}
+	foreach(cell, rp_labels_read(RP_FEED_PROVIDER, InvalidOid).tables)
+	{
+		Oid table = ((RpLabeledTable *) lfirst(cell))->table;
+
+		table_publish(table, rp_table_feeds(table));
+	}
+}
+
 /* SQL: add_partner(partner name, role name, dsn text). An existing partner keeps its feeds. */
 Datum
 rp_add_partner(PG_FUNCTION_ARGS)
@@ -161,19 +162,18 @@ rp_add_partner(PG_FUNCTION_ARGS)
 		dsn_check(dsn);
 	if (definitions->node == NULL)
 	{
-		rp_feed_state_create();
+		state_prepare(defining.node);
 		definitions->node = rp_member_name(defining.node, RP_SELF);
 	}
-	if (rp_partner_find(definitions, name) == NULL)
+	partner = rp_partner_find(definitions, name);
+	if (partner == NULL)
 	{
-		definitions->partners =
-			lappend(definitions->partners, &(RpPartner) {.name = name, .id = id_make()});
-		partner = partner_edit(&defining, name);
+		partner = palloc_object(RpPartner);
+		*partner = (RpPartner) {.name = name, .id = rp_definition_id()};
+		definitions->partners = lappend(definitions->partners, partner);
 		rp_event_report_at_commit(defining.node, (RpEvent) {RP_EVENT_FEED},
 								  "partner \"%s\" was added", name);
 	}
-	else
-		partner = partner_edit(&defining, name);
 	role_revoke(partner);
 	partner->role = role;
 	partner->dsn = dsn;
@@ -234,13 +234,20 @@ other_feeds(Oid table, const char *partner, RpDirection direction)
 
 /* Returns false if the table has no feed with the partner. */
 static bool
-table_stop(Oid table, const char *partner)
+table_stop(RpNode *node, Oid table, const char *partner)
 {
+	const List *feeds = rp_table_feeds(table);
 	const List *kept = other_feeds(table, partner, RP_DIRECTIONS);
+	const ListCell *cell;
 
-	if (list_length(kept) == list_length(rp_table_feeds(table)))
+	if (list_length(kept) == list_length(feeds))
 		return false;
 	table_publish(table, kept);
+	foreach(cell, feeds)
+	{
+		if (strcmp(((RpFeed *) lfirst(cell))->partner, partner) == 0)
+			rp_feed_end_note(node, lfirst(cell));
+	}
 	return true;
 }
 
@@ -251,10 +258,12 @@ rp_drop_partner(PG_FUNCTION_ARGS)
 	const char *name = RP_ARG_NAME(0, "partner");
 	Defining defining = defining_begin("replp2p.drop_partner()");
 	RpPartner *partner = rp_partner_required(&defining.definitions, name);
+	List *const *feeds = rp_partner_required(rp_feed_definitions(), name)->feeds;
 	const ListCell *cell;
 
-	foreach(cell, list_concat_copy(partner->feeds[RP_SEND], partner->feeds[RP_RECEIVE]))
-		(void) table_stop(((RpFeed *) lfirst(cell))->table, name);
+	foreach(cell, list_concat_copy(feeds[RP_SEND], feeds[RP_RECEIVE]))
+		(void) table_stop(defining.node, ((RpFeed *) lfirst(cell))->table, name);
+	rp_former_feeds_drop(name);
 	role_revoke(partner);
 	defining.definitions.partners = list_delete_ptr(defining.definitions.partners, partner);
 	if (defining.definitions.partners != NIL)
@@ -290,69 +299,31 @@ overlaps_check(const RpFeedTable *table, const List *others)
 	}
 }
 
-/* The first comparison removes these rows, unless the partner has them, too. */
-static void
-own_rows_warn(const RpFeedTable *table)
-{
-	const ListCell *cell;
-	bool has_rows = false;
-
-	foreach(cell, table->leaves)
-	{
-		const RpLeaf *leaf = lfirst(cell);
-		TableScanDesc scan = rp_table_scan_begin(leaf->rel, GetActiveSnapshot());
-
-		while (!has_rows && table_scan_getnextslot(scan, ForwardScanDirection, leaf->row))
-			has_rows = rp_filter_covers(leaf->filter, leaf->row);
-		ExecClearTuple(leaf->row);
-		table_endscan(scan);
-	}
-	if (has_rows)
-		ereport(WARNING, errcode(ERRCODE_WARNING),
-				errmsg("the rows of partner \"%s\" replace those that table \"%s\" has%s",
-					   table->feed->partner, RelationGetRelationName(table->rel),
-					   table->filter != NIL ? " within the filter" : ""),
-				errdetail("The feed deletes the rows that the partner does not send."));
-}
-
 static void
 feed_check(const RpFeed *feed, const List *others)
 {
 	RpFeedTable *table = rp_feed_table_open(feed, AccessShareLock);
-	const ListCell *cell;
 
-	if (table == NULL)
-		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
-				errmsg("table with OID %u does not exist", feed->table));
 	if (table->rel->rd_rel->relispartition ||
 		RelationGetNamespace(table->rel) == get_namespace_oid(RP_FEEDS_SCHEMA, false))
 		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
 				errmsg("table \"%s\" cannot have a feed", RelationGetRelationName(table->rel)),
 				errhint("Name a table of the application. For a partition, name its partitioned "
 						"table, and give a filter."));
-	foreach(cell, feed->columns)
-	{
-		if (get_attnum(feed->table, lfirst(cell)) <= 0)
-			ereport(ERROR, errcode(ERRCODE_UNDEFINED_COLUMN),
-					errmsg("table \"%s\" has no column \"%s\"", RelationGetRelationName(table->rel),
-						   (char *) lfirst(cell)),
-					errhint("Give the names without quotes, as in ARRAY['id', 'name']."));
-	}
+	rp_feed_whole_check(feed);
 	overlaps_check(table, others);
 	if (feed->direction == RP_SEND)
 		rp_feed_columns_choose(table);
 	else
-		own_rows_warn(table);
+		rp_feed_writable_check(table);
 	rp_feed_table_close(table);
 }
 
 static bool
 feeds_are_equal(const RpFeed *a, const RpFeed *b)
 {
-	return strcmp(a->partner, b->partner) == 0 && a->direction == b->direction &&
-		   (a->filter == NULL || b->filter == NULL
-				? a->filter == b->filter
-				: compareJsonbContainers(&a->filter->root, &b->filter->root) == 0) &&
+	return rp_filters_are_equal(a->filter, b->filter) && a->keeps_rows == b->keeps_rows &&
+		   a->lost_column == b->lost_column &&
 		   strcmp(rp_texts_join(a->columns), rp_texts_join(b->columns)) == 0;
 }
 
@@ -364,12 +335,42 @@ widening_check(const RpFeed *former, const RpFeed *feed)
 						  : former->columns != NIL && feed->columns == NIL ? "columns"
 																		   : NULL;
 
-	if (lacking != NULL && former->direction == feed->direction &&
-		strcmp(former->partner, feed->partner) == 0)
+	if (lacking != NULL)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("this feed was defined with the argument %s, which the call lacks", lacking),
 				errhint("Give all arguments again, as the view replp2p.feeds shows them. To do "
 						"without one, call replp2p.stop_table() first."));
+}
+
+static bool
+has_sent(const RpFeed *feed, const char *column)
+{
+	return feed != NULL && (feed->columns == NIL || rp_texts_contain(feed->columns, column) ||
+							rp_texts_contain(feed->withdrawn, column));
+}
+
+/* Return the columns that a sender leaves out, although the partner has got them before. */
+static List *
+columns_withdrawn(RpNode *node, const RpFeed *feed, const RpFeed *replaced)
+{
+	const List *formers = rp_former_feeds(node, feed);
+	Relation rel = table_open(feed->table, NoLock);
+	List *withdrawn = NIL;
+
+	for (int a = 0; feed->columns != NIL && a < RelationGetNumberOfAttributes(rel); a++)
+	{
+		Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), a);
+		char *name = pstrdup(NameStr(att->attname));
+		bool was_sent = has_sent(replaced, name);
+		const ListCell *cell;
+
+		foreach(cell, formers)
+			was_sent |= has_sent(((RpFormerFeed *) lfirst(cell))->feed, name);
+		if (was_sent && !att->attisdropped && !rp_texts_contain(feed->columns, name))
+			withdrawn = lappend(withdrawn, name);
+	}
+	table_close(rel, NoLock);
+	return rp_texts_sorted(withdrawn);
 }
 
 static List *
@@ -378,34 +379,73 @@ columns_argument(ArrayType *array)
 	if (array_contains_nulls(array) || ARR_NDIM(array) != 1)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("argument columns must be a list of names"),
-				errhint("Leave it out to send all columns."));
+				errhint("Leave it out to choose all columns."));
 	return rp_texts_sorted(rp_texts_list(PointerGetDatum(array)));
 }
 
-/* The arguments are partner, relation, filter, and for a sender, columns. */
+/* The arguments of send_table() and receive_table(). That of release 0.2.0 has the first three. */
+enum
+{
+	ARG_PARTNER,
+	ARG_RELATION,
+	ARG_FILTER,
+	ARG_COLUMNS,
+	ARG_DELETES,
+	ARG_REPLACE
+};
+
+static bool
+is_given(FunctionCallInfo fcinfo, int argument)
+{
+	return argument < PG_NARGS() && !PG_ARGISNULL(argument);
+}
+
+static RpFeed
+feed_of_call(FunctionCallInfo fcinfo, const Defining *defining, RpDirection direction)
+{
+	RpFeed feed = {(rp_arg_required(fcinfo, ARG_RELATION, "relation"), PG_GETARG_OID(ARG_RELATION)),
+				   RP_ARG_NAME(ARG_PARTNER, "partner"), direction, rp_definition_id()};
+
+	(void) rp_partner_required(&defining->definitions, feed.partner);
+	LockRelationOid(feed.table, AccessShareLock);
+	if (get_rel_name(feed.table) == NULL)
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("table with OID %u does not exist", feed.table));
+	if (is_given(fcinfo, ARG_FILTER))
+		feed.filter = rp_filter_canonical(PG_GETARG_JSONB_P(ARG_FILTER), feed.table);
+	if (is_given(fcinfo, ARG_COLUMNS))
+		feed.columns = columns_argument(PG_GETARG_ARRAYTYPE_P(ARG_COLUMNS));
+	feed.keeps_rows = is_given(fcinfo, ARG_DELETES) && !PG_GETARG_BOOL(ARG_DELETES);
+	if (direction == RP_RECEIVE && (feed.columns != NIL || feed.keeps_rows))
+		rp_protocol_required(defining->node, P2P_PROTOCOL_PRIVATE_FEEDS,
+							 "receive_table() with columns or deletes");
+	return feed;
+}
+
 static Datum
 feed_define(FunctionCallInfo fcinfo, RpDirection direction)
 {
-	RpFeed feed = {(rp_arg_required(fcinfo, 1, "relation"), PG_GETARG_OID(1)),
-				   RP_ARG_NAME(0, "partner"), direction, id_make(),
-				   PG_ARGISNULL(2) ? NULL : PG_GETARG_JSONB_P(2)};
 	Defining defining =
 		defining_begin(psprintf("replp2p.%s_table()", rp_direction_names[direction]));
+	RpFeed feed = feed_of_call(fcinfo, &defining, direction);
+	const RpFeed *replaced = rp_table_feed(feed.table, feed.partner, direction);
 	List *others = other_feeds(feed.table, feed.partner, direction);
-	const ListCell *cell;
 
-	(void) rp_partner_required(&defining.definitions, feed.partner);
-	if (direction == RP_SEND && !PG_ARGISNULL(3))
-		feed.columns = columns_argument(PG_GETARG_ARRAYTYPE_P(3));
-	foreach(cell, rp_table_feeds(feed.table))
-	{
-		/* a script that runs again causes no comparison */
-		if (feeds_are_equal(lfirst(cell), &feed))
-			return defining_end(&defining);
-		widening_check(lfirst(cell), &feed);
-	}
+	/* a script that runs again causes no comparison */
+	if (replaced != NULL && feeds_are_equal(replaced, &feed))
+		return defining_end(&defining);
+	if (replaced != NULL)
+		widening_check(replaced, &feed);
 	feed_check(&feed, others);
+	if (direction == RP_SEND && rp_labels_are_private())
+		feed.withdrawn = columns_withdrawn(defining.node, &feed, replaced);
 	table_publish(feed.table, lappend(others, &feed));
+	if (direction == RP_RECEIVE && !(is_given(fcinfo, ARG_REPLACE) && PG_GETARG_BOOL(ARG_REPLACE)))
+		rp_own_rows_check(defining.node, &feed, replaced);
+	if (replaced != NULL)
+		rp_feed_end_note(defining.node, replaced);
+	rp_former_feeds_supersede(&feed);
+	(void) rp_lost_feeds_forget(feed.table, feed.partner, direction);
 	return defining_end(&defining);
 }
 
@@ -416,7 +456,7 @@ rp_send_table(PG_FUNCTION_ARGS)
 	return feed_define(fcinfo, RP_SEND);
 }
 
-/* SQL: receive_table(partner name, relation regclass, filter jsonb). */
+/* SQL: receive_table(), with the arguments of send_table(), deletes bool, and replace bool. */
 Datum
 rp_receive_table(PG_FUNCTION_ARGS)
 {
@@ -430,8 +470,10 @@ rp_stop_table(PG_FUNCTION_ARGS)
 	const char *partner = RP_ARG_NAME(0, "partner");
 	Oid table = (rp_arg_required(fcinfo, 1, "relation"), PG_GETARG_OID(1));
 	Defining defining = defining_begin("replp2p.stop_table()");
+	bool had_lost =
+		get_rel_name(table) != NULL && rp_lost_feeds_forget(table, partner, RP_DIRECTIONS);
 
-	if (!table_stop(table, partner))
+	if (!table_stop(defining.node, table, partner) && !had_lost)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
 				errmsg("this table has no feed with partner \"%s\"", partner),
 				errhint("See the view replp2p.feeds."));
@@ -445,7 +487,7 @@ rp_refresh_feed(PG_FUNCTION_ARGS)
 	const char *name = RP_ARG_NAME(0, "partner");
 	Defining defining = defining_begin("replp2p.refresh_feed()");
 
-	partner_edit(&defining, name)->id = id_make();
+	rp_partner_required(&defining.definitions, name)->id = rp_definition_id();
 	rp_partners_publish(&defining.definitions);
 	rp_event_report_at_commit(defining.node, (RpEvent) {RP_EVENT_FEED},
 							  "the feeds of partner \"%s\" were refreshed", name);

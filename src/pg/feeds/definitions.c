@@ -2,24 +2,23 @@
  * definitions.c
  *	  The partners of this group, and the tables that it sends to them or receives from them.
  *
- * Definitions are security labels. So they reach all members as schema changes, follow a renamed
- * table, and are dumped and dropped with it. The label of the table price could be
+ * A definition is a text in JSON, which labels.c stores. A feed of the table price could be
  *
- *	  [{"partner": "shop7", "direction": "send", "id": "81..", "filter": {"shop_id": 7}}]
+ *	  {"id": "81..", "partner": "shop7", "direction": "send", "filter": {"shop_id": 7},
+ *	   "columns": ["cents", "id", "shop_id"], "marks": {"cents": "63..", ...}}
  *
- * The partners are in a label of the table replp2p_feeds.positions (state.c):
+ * It has the names that the columns had when it was defined. Their marks tell what they are called
+ * now. All partners share one definition:
  *
  *	  {"node": "berlin", "former_nodes": [], "handover": "0",
  *	   "partners": [{"name": "shop7", "id": "45..", "role": "shop7"}]}
  *
- * Each process caches them. A new label invalidates the relation replp2p.local_node as a signal.
+ * Each process caches them.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
 #include "catalog/namespace.h"
-#include "catalog/pg_class.h"
-#include "commands/seclabel.h"
 #include "common/hashfn.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
@@ -29,14 +28,14 @@
 #include "utils/memutils.h"
 
 #include "feeds/definitions.h"
-#include "node/workers/worker.h"
+#include "feeds/filter.h"
+#include "feeds/labels.h"
 #include "query/catalog.h"
-#include "query/pinned_name.h"
-#include "schema/send/publish.h"
 #include "server/callbacks.h"
 #include "server/compat_rights.h"
+#include "support/settings.h"
+#include "support/texts.h"
 #include "tables/feed_label.h"
-#include "tables/placement_label.h"
 
 const char *const rp_direction_names[RP_DIRECTIONS] = {"send", "receive"};
 
@@ -45,26 +44,12 @@ static bool is_stale = true;
 static Oid signal_table = InvalidOid;
 static Oid partners_table = InvalidOid;
 
-pg_noreturn static void
-label_refuse(void)
-{
-	ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-			errmsg("invalid security label of a feed"),
-			errhint("Call replp2p.add_partner(), send_table() or receive_table()."));
-}
-
-static JsonbContainer *
-json_parse(const char *text)
-{
-	return &DatumGetJsonbP(DirectFunctionCall1(jsonb_in, CStringGetDatum(text)))->root;
-}
-
 /* Return a member of an object, or NULL. */
 static JsonbValue *
 member_find(JsonbContainer *object, const char *name)
 {
 	if (!JsonContainerIsObject(object))
-		label_refuse();
+		rp_label_refuse();
 	return getKeyJsonValueFromContainer(object, name, (int) strlen(name), NULL);
 }
 
@@ -72,7 +57,7 @@ static char *
 string_of(const JsonbValue *value)
 {
 	if (value == NULL || value->type != jbvString)
-		label_refuse();
+		rp_label_refuse();
 	return pnstrdup(value->val.string.val, value->val.string.len);
 }
 
@@ -80,7 +65,7 @@ static JsonbContainer *
 container_of(const JsonbValue *value)
 {
 	if (value == NULL || value->type != jbvBinary)
-		label_refuse();
+		rp_label_refuse();
 	return value->val.binary.data;
 }
 
@@ -105,7 +90,7 @@ elements_of(JsonbContainer *array)
 	List *elements = NIL;
 
 	if (!JsonContainerIsArray(array))
-		label_refuse();
+		rp_label_refuse();
 	for (uint32 i = 0; i < JsonContainerSize(array); i++)
 		elements = lappend(elements, getIthJsonbValueFromContainer(array, i));
 	return elements;
@@ -123,38 +108,127 @@ member_strings(JsonbContainer *object, const char *name)
 	return strings;
 }
 
-static List *
-feeds_parse(Oid table, const char *label)
+RpFeed *
+rp_feed_parse(Oid table, JsonbContainer *json)
 {
-	List *feeds = elements_of(json_parse(label));
-	ListCell *cell;
+	JsonbValue *filter = member_find(json, "filter");
+	const char *direction = string_of(member_find(json, "direction"));
+	RpFeed *feed = palloc_object(RpFeed);
 
-	foreach(cell, feeds)
-	{
-		JsonbContainer *object = container_of(lfirst(cell));
-		JsonbValue *filter = member_find(object, "filter");
-		const char *direction = string_of(member_find(object, "direction"));
-		RpFeed *feed = palloc_object(RpFeed);
-
-		*feed =
-			(RpFeed) {.table = table,
-					  .partner = string_of(member_find(object, "partner")),
+	*feed = (RpFeed) {.table = table,
+					  .partner = string_of(member_find(json, "partner")),
 					  .direction = strcmp(direction, rp_direction_names[RP_SEND]) == 0 ? RP_SEND
 																					   : RP_RECEIVE,
-					  .id = member_number(object, "id"),
+					  .id = member_number(json, "id"),
 					  .filter = filter != NULL ? JsonbValueToJsonb(filter) : NULL,
-					  .columns = member_strings(object, "columns")};
-		if (strcmp(direction, rp_direction_names[feed->direction]) != 0)
-			label_refuse();
-		lfirst(cell) = feed;
+					  .columns = member_strings(json, "columns"),
+					  .withdrawn = member_strings(json, "withdrawn"),
+					  .keeps_rows = member_find(json, "keeps_rows") != NULL};
+	if (strcmp(direction, rp_direction_names[feed->direction]) != 0)
+		rp_label_refuse();
+	return feed;
+}
+
+/* How the columns of one definition are found. */
+typedef struct Naming
+{
+	const RpLabeledTable *labeled;
+	JsonbContainer *marks; /* NULL if it has none */
+} Naming;
+
+/* Return the present name of a column of the definition, or NULL if it was dropped. */
+static const char *
+present_name(const Naming *naming, const char *name)
+{
+	const char *mark = naming->marks != NULL ? member_string_or_null(naming->marks, name) : NULL;
+	const ListCell *cell;
+
+	if (mark == NULL)
+		return get_attnum(naming->labeled->table, name) > 0 ? name : NULL;
+	foreach(cell, naming->labeled->marks)
+	{
+		const RpColumnMark *marked = lfirst(cell);
+
+		if (strcmp(marked->mark, mark) == 0)
+			return marked->column;
+	}
+	return NULL;
+}
+
+static List *
+present_names(const Naming *naming, const List *names)
+{
+	List *present = NIL;
+	const ListCell *cell;
+
+	foreach(cell, names)
+	{
+		const char *name = present_name(naming, lfirst(cell));
+
+		if (name != NULL)
+			present = lappend(present, unconstify(char *, name));
+	}
+	return rp_texts_sorted(present);
+}
+
+/* An RpColumnRename. A filter keeps the name of a dropped column, so that it covers no more rows.
+ */
+static const char *
+filter_name(const char *name, const void *naming)
+{
+	const char *present = present_name(naming, name);
+
+	return present != NULL ? present : name;
+}
+
+static void
+columns_follow(RpFeed *feed, const Naming *naming)
+{
+	const List *defined = feed->columns;
+	const ListCell *cell;
+
+	feed->filter = rp_filter_renamed(feed->filter, filter_name, naming);
+	feed->withdrawn = present_names(naming, feed->withdrawn);
+	feed->columns = present_names(naming, defined);
+	foreach(cell, defined)
+	{
+		const char *name = lfirst(cell);
+
+		if (present_name(naming, name) == NULL ||
+			(!rp_texts_contain(feed->columns, name) && get_attnum(feed->table, name) > 0))
+			feed->lost_column = name;
+	}
+	/* an empty list would mean all columns */
+	if (defined != NIL && feed->columns == NIL)
+		feed->columns = list_make1(pstrdup(""));
+}
+
+static List *
+feeds_parse(const RpLabels *labels)
+{
+	List *feeds = NIL;
+	const ListCell *table;
+	const ListCell *cell;
+
+	foreach(table, labels->tables)
+	{
+		const RpLabeledTable *labeled = lfirst(table);
+
+		foreach(cell, labeled->definitions)
+		{
+			const JsonbValue *marks = member_find(lfirst(cell), "marks");
+			RpFeed *feed = rp_feed_parse(labeled->table, lfirst(cell));
+
+			columns_follow(feed, &(Naming) {labeled, marks != NULL ? container_of(marks) : NULL});
+			feeds = lappend(feeds, feed);
+		}
 	}
 	return feeds;
 }
 
 static void
-partners_parse(const char *label, RpFeedDefinitions *definitions)
+partners_parse(JsonbContainer *root, RpFeedDefinitions *definitions)
 {
-	JsonbContainer *root = json_parse(label);
 	ListCell *cell;
 
 	definitions->node = string_of(member_find(root, "node"));
@@ -173,23 +247,61 @@ partners_parse(const char *label, RpFeedDefinitions *definitions)
 		lfirst(cell) = partner;
 	}
 	if (list_length(definitions->partners) > RP_MAX_PARTNERS)
-		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				errmsg("a group can have at most %d partners", RP_MAX_PARTNERS),
-				errhint("Pass the rows on through further groups."));
-}
-
-static const char *
-label_of(Oid table, const char *provider)
-{
-	return GetSecurityLabel(&(ObjectAddress) {RelationRelationId, table, 0}, provider);
+		rp_label_refuse();
 }
 
 List *
 rp_table_feeds(Oid table)
 {
-	const char *label = label_of(table, RP_FEED_PROVIDER);
+	RpLabels labels = OidIsValid(table) ? rp_labels_read(RP_FEED_PROVIDER, table) : (RpLabels) {};
 
-	return label != NULL ? feeds_parse(table, label) : NIL;
+	return feeds_parse(&labels);
+}
+
+RpFeed *
+rp_table_feed(Oid table, const char *partner, RpDirection direction)
+{
+	const ListCell *cell;
+
+	foreach(cell, rp_table_feeds(table))
+	{
+		RpFeed *feed = lfirst(cell);
+
+		if (feed->direction == direction && strcmp(feed->partner, partner) == 0)
+			return feed;
+	}
+	return NULL;
+}
+
+static uint64
+text_hash(const char *text)
+{
+	return hash_bytes_extended((const uint8 *) text, (int) strlen(text), 0);
+}
+
+static RpFeedDefinitions *
+partners_read(bool *is_incomplete)
+{
+	RpFeedDefinitions *definitions = palloc0_object(RpFeedDefinitions);
+	Oid table = rp_table_of(RP_FEEDS_SCHEMA, "positions");
+	RpLabels labels =
+		OidIsValid(table) ? rp_labels_read(RP_PARTNER_PROVIDER, table) : (RpLabels) {};
+	const RpLabeledTable *labeled = labels.tables != NIL ? linitial(labels.tables) : NULL;
+
+	*is_incomplete |= labels.is_incomplete;
+	definitions->has_public = labels.has_public;
+	if (labeled != NULL && labeled->definitions != NIL)
+	{
+		partners_parse(linitial(labeled->definitions), definitions);
+		definitions->hash = text_hash(JsonbToCString(NULL, linitial(labeled->definitions), 0));
+	}
+	return definitions;
+}
+
+RpFeedDefinitions *
+rp_partners_read(void)
+{
+	return partners_read(&(bool) {false});
 }
 
 static void
@@ -198,30 +310,28 @@ relation_changed(Oid relid)
 	is_stale |= !OidIsValid(relid) || relid == signal_table || relid == partners_table;
 }
 
-/* Read all labels, in CurrentMemoryContext. */
+/* Read all labels, in CurrentMemoryContext. Rows arrive without a signal, so lacking ones are
+ * stale. */
 static RpFeedDefinitions *
 definitions_read(void)
 {
-	RpFeedDefinitions *definitions = palloc0_object(RpFeedDefinitions);
-	const char *label;
+	RpFeedDefinitions *definitions;
+	RpLabels labels;
 	ListCell *cell;
 
 	signal_table = rp_catalog_table("local_node");
 	partners_table = rp_table_of(RP_FEEDS_SCHEMA, "positions");
-	label = OidIsValid(partners_table) ? label_of(partners_table, RP_PARTNER_PROVIDER) : NULL;
-	if (label != NULL)
-	{
-		partners_parse(label, definitions);
-		definitions->hash = hash_bytes_extended((const uint8 *) label, (int) strlen(label), 0);
-	}
-	foreach(cell, rp_labeled_objects(RP_FEED_PROVIDER))
-		definitions->feeds = list_concat(definitions->feeds, rp_table_feeds(lfirst_oid(cell)));
+	definitions = partners_read(&is_stale);
+	labels = rp_labels_read(RP_FEED_PROVIDER, InvalidOid);
+	is_stale |= labels.is_incomplete;
+	definitions->has_public |= labels.has_public;
+	definitions->feeds = feeds_parse(&labels);
 	foreach(cell, definitions->feeds)
 	{
 		RpFeed *feed = lfirst(cell);
 		RpPartner *partner = rp_partner_find(definitions, feed->partner);
 
-		definitions->hash += (uint64) feed->id;
+		definitions->hash += text_hash(rp_feed_json(feed));
 		if (partner != NULL)
 			partner->feeds[feed->direction] = lappend(partner->feeds[feed->direction], feed);
 	}
@@ -317,37 +427,77 @@ strings_append(StringInfo json, const char *name, const List *values)
 	appendStringInfoChar(json, ']');
 }
 
-static void
-label_publish(const char *provider, Oid table, const char *label)
+/* Return a feed as an object that lacks its closing brace. */
+static StringInfo
+feed_json_begin(const RpFeed *feed)
 {
-	rp_publish_command(psprintf("SECURITY LABEL FOR %s ON TABLE %s IS %s", provider,
-								rp_pinned_name(table),
-								label != NULL ? quote_literal_cstr(label) : "NULL"));
-	CommandCounterIncrement();
+	StringInfo json = makeStringInfo();
+
+	appendStringInfo(json, "{\"id\": \"" INT64_FORMAT "\"", feed->id);
+	string_append(json, "partner", feed->partner);
+	string_append(json, "direction", rp_direction_names[feed->direction]);
+	if (feed->filter != NULL)
+		appendStringInfo(json, ", \"filter\": %s", JsonbToCString(NULL, &feed->filter->root, 0));
+	if (feed->columns != NIL)
+		strings_append(json, "columns", feed->columns);
+	if (feed->withdrawn != NIL)
+		strings_append(json, "withdrawn", feed->withdrawn);
+	if (feed->keeps_rows)
+		appendStringInfoString(json, ", \"keeps_rows\": true");
+	return json;
+}
+
+char *
+rp_feed_json(const RpFeed *feed)
+{
+	return psprintf("%s}", feed_json_begin(feed)->data);
+}
+
+/* Give each column that a feed names a mark, and append these. */
+static void
+marks_append(StringInfo json, const RpFeed *feed)
+{
+	List *names =
+		list_concat(list_concat(rp_filter_columns(feed->filter), feed->columns), feed->withdrawn);
+	const char *separator = "";
+	const ListCell *cell;
+
+	appendStringInfoString(json, ", \"marks\": {");
+	foreach(cell, names)
+	{
+		const char *mark = rp_column_mark(feed->table, lfirst(cell));
+
+		if (mark == NULL)
+			continue;
+		appendStringInfoString(json, separator);
+		escape_json(json, lfirst(cell));
+		appendStringInfoChar(json, ':');
+		escape_json(json, mark);
+		separator = ", ";
+	}
+	appendStringInfoChar(json, '}');
 }
 
 void
 rp_table_feeds_publish(Oid table, const List *feeds)
 {
-	StringInfo json = makeStringInfo();
+	List *stored = NIL;
 	const ListCell *cell;
 
 	foreach(cell, feeds)
 	{
 		const RpFeed *feed = lfirst(cell);
+		RpStoredDefinition *definition = palloc_object(RpStoredDefinition);
+		StringInfo json = feed_json_begin(feed);
 
-		appendStringInfo(json, "%s{\"id\": \"" INT64_FORMAT "\"", json->len > 0 ? ", " : "",
-						 feed->id);
-		string_append(json, "partner", feed->partner);
-		string_append(json, "direction", rp_direction_names[feed->direction]);
-		if (feed->filter != NULL)
-			appendStringInfo(json, ", \"filter\": %s",
-							 JsonbToCString(NULL, &feed->filter->root, VARSIZE(feed->filter)));
-		if (feed->columns != NIL)
-			strings_append(json, "columns", feed->columns);
+		Assert(feed->table == table);
+		if (rp_labels_are_private())
+			marks_append(json, feed);
 		appendStringInfoChar(json, '}');
+		*definition = (RpStoredDefinition) {feed->id, json->data};
+		stored = lappend(stored, definition);
 	}
-	label_publish(RP_FEED_PROVIDER, table, feeds != NIL ? psprintf("[%s]", json->data) : NULL);
+	rp_feeds_label_publish(table, stored);
 }
 
 void
@@ -356,6 +506,10 @@ rp_partners_publish(const RpFeedDefinitions *definitions)
 	StringInfo json = makeStringInfo();
 	const ListCell *cell;
 
+	if (list_length(definitions->partners) > RP_MAX_PARTNERS)
+		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				errmsg("a group can have at most %d partners", RP_MAX_PARTNERS),
+				errhint("Pass the rows on through further groups."));
 	appendStringInfo(json, "{\"handover\": \"" INT64_FORMAT "\"", definitions->handover);
 	string_append(json, "node", definitions->node);
 	strings_append(json, "former_nodes", definitions->former_nodes);
@@ -372,49 +526,5 @@ rp_partners_publish(const RpFeedDefinitions *definitions)
 		appendStringInfoChar(json, '}');
 	}
 	appendStringInfoString(json, "]}");
-	label_publish(RP_PARTNER_PROVIDER, rp_table_of(RP_FEEDS_SCHEMA, "positions"), json->data);
-}
-
-/* A worker runs the command for another node or for a join, never for a function of a user. */
-static void
-label_allow(const ObjectAddress *object)
-{
-	Oid table = rp_catalog_table("local_node");
-
-	if (!superuser() && !rp_in_worker)
-		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				errmsg("only a superuser can define feeds"),
-				errhint(
-					"To restore a dump without its feeds, use the option --no-security-labels."));
-	if (object->classId != RelationRelationId || object->objectSubId != 0)
-		label_refuse();
-	if (OidIsValid(table))
-		CacheInvalidateRelcacheByRelid(table);
-}
-
-static void
-feeds_label_check(const ObjectAddress *object, const char *label)
-{
-	label_allow(object);
-	if (label != NULL)
-		(void) feeds_parse(object->objectId, label);
-}
-
-static void
-partners_label_check(const ObjectAddress *object, const char *label)
-{
-	RpNode *node = rp_shared != NULL ? rp_node_current() : NULL;
-
-	label_allow(object);
-	if (label != NULL)
-		partners_parse(label, palloc0_object(RpFeedDefinitions));
-	if (label != NULL && node != NULL)
-		rp_feed_worker_want(node);
-}
-
-void
-rp_feed_labels_install(void)
-{
-	register_label_provider(RP_FEED_PROVIDER, feeds_label_check);
-	register_label_provider(RP_PARTNER_PROVIDER, partners_label_check);
+	rp_partners_label_publish(json->data);
 }

@@ -30,7 +30,11 @@ typedef struct RpFeed
 	RpDirection direction;
 	int64 id;      /* random; a new definition has another one */
 	Jsonb *filter; /* NULL: all rows */
-	List *columns; /* char *; NIL: all */
+	/* The columns (char *) have their present names, here and in the filter. */
+	List *columns;           /* that are sent, or that the partner can write; NIL: all */
+	List *withdrawn;         /* that an earlier definition has sent, so the receiver resets them */
+	const char *lost_column; /* of the list: it was dropped, or another column has its name */
+	bool keeps_rows;         /* the receiver ignores deletes */
 } RpFeed;
 
 typedef struct RpPartner
@@ -51,6 +55,7 @@ typedef struct RpFeedDefinitions
 	List *former_nodes; /* char * */
 	int64 handover;     /* counts the calls of set_feed_node() */
 	uint64 hash;        /* changes with each definition */
+	bool has_public;    /* some definitions are still in the form of release 0.2.0 */
 } RpFeedDefinitions;
 
 /*
@@ -58,6 +63,8 @@ typedef struct RpFeedDefinitions
  * been dropped.
  */
 const RpFeedDefinitions *rp_feed_definitions(void);
+/* Return the partners without their feeds, in CurrentMemoryContext. This reads no other table. */
+RpFeedDefinitions *rp_partners_read(void);
 /* Return the partner that connects as this role, or NULL. */
 const RpPartner *rp_partner_of_role(Oid role);
 /* Return a partner by its name, or NULL. */
@@ -66,12 +73,15 @@ RpPartner *rp_partner_find(const RpFeedDefinitions *definitions, const char *nam
 RpPartner *rp_partner_required(const RpFeedDefinitions *definitions, const char *name);
 /* Return the feeds (RpFeed *) of one table, from its label. */
 List *rp_table_feeds(Oid table);
+/* Return the feed of a table with a partner in one direction, or NULL. */
+RpFeed *rp_table_feed(Oid table, const char *partner, RpDirection direction);
+/* Return a feed in JSON, with the present names of its columns. */
+char *rp_feed_json(const RpFeed *feed);
+/* The reverse. */
+RpFeed *rp_feed_parse(Oid table, JsonbContainer *json);
 
 /* These two are schema changes. The caller has held the schema lock since it read the old state. */
 void rp_table_feeds_publish(Oid table, const List *feeds);
 void rp_partners_publish(const RpFeedDefinitions *definitions);
-
-/* Register the providers of the labels, when the library is loaded. */
-void rp_feed_labels_install(void);
 
 #endif /* RP_FEEDS_DEFINITIONS_H */

@@ -13,6 +13,7 @@
 
 #include "utils/builtins.h"
 #include "utils/guc.h"
+#include "utils/json.h"
 #include "utils/lsyscache.h"
 #include "utils/typcache.h"
 
@@ -20,6 +21,7 @@
 #include "server/compat_version.h"
 #include "support/pinned_settings.h"
 #include "values/datum_parse.h"
+#include "values/datum_text.h"
 
 pg_noreturn static void
 filter_refuse(void)
@@ -90,30 +92,142 @@ condition_make(Oid table, const char *column, List *texts)
 }
 
 List *
-rp_filter_make(Jsonb *filter, Oid table)
+rp_filter_columns(Jsonb *filter)
 {
-	List *conditions = NIL;
+	List *names = NIL;
 	JsonbIterator *members;
+	JsonbIteratorToken token;
 	JsonbValue key;
-	JsonbValue value;
-	int level;
 
 	if (filter == NULL)
 		return NIL;
 	if (!JB_ROOT_IS_OBJECT(filter))
 		filter_refuse();
+	members = JsonbIteratorInit(&filter->root);
+	while ((token = JsonbIteratorNext(&members, &key, true)) != WJB_DONE)
+	{
+		if (token == WJB_KEY)
+			names = lappend(names, scalar_text(&key));
+	}
+	return names;
+}
+
+static JsonbValue *
+allowed_of(Jsonb *filter, const char *column)
+{
+	return getKeyJsonValueFromContainer(&filter->root, column, (int) strlen(column), NULL);
+}
+
+/* Read the values with the present settings. */
+static List *
+conditions_make(Jsonb *filter, Oid table)
+{
+	List *conditions = NIL;
+	const ListCell *cell;
+
+	foreach(cell, rp_filter_columns(filter))
+		conditions =
+			lappend(conditions, condition_make(table, lfirst(cell),
+											   texts_of(allowed_of(filter, lfirst(cell)))));
+	return conditions;
+}
+
+List *
+rp_filter_make(Jsonb *filter, Oid table)
+{
+	List *conditions;
+	int level;
+
+	if (filter == NULL)
+		return NIL;
 	level = NewGUCNestLevel();
 	rp_pinned_settings_set(); /* a date means the same in each session */
-	members = JsonbIteratorInit(&filter->root);
-	(void) JsonbIteratorNext(&members, &key, true);
-	while (JsonbIteratorNext(&members, &key, true) == WJB_KEY)
-	{
-		(void) JsonbIteratorNext(&members, &value, true);
-		conditions =
-			lappend(conditions, condition_make(table, scalar_text(&key), texts_of(&value)));
-	}
+	conditions = conditions_make(filter, table);
 	AtEOXact_GUC(false, level);
 	return conditions;
+}
+
+static void
+name_append(StringInfo json, const char *column)
+{
+	appendStringInfoString(json, json->len > 0 ? ", " : "");
+	escape_json(json, column);
+	appendStringInfoChar(json, ':');
+}
+
+static void
+value_append(StringInfo json, JsonbValue *value)
+{
+	(void) JsonbToCString(json, &JsonbValueToJsonb(value)->root, 0);
+}
+
+static Jsonb *
+members_parse(const StringInfoData *members)
+{
+	return DatumGetJsonbP(
+		DirectFunctionCall1(jsonb_in, CStringGetDatum(psprintf("{%s}", members->data))));
+}
+
+/* Append value i of a condition. A number or a Boolean of JSON depends on no setting. */
+static void
+canonical_append(StringInfo json, const RpCondition *condition, int i, JsonbValue *given)
+{
+	if (given->type == jbvString)
+		escape_json(json, rp_datum_text(condition->type, condition->values[i]));
+	else
+		value_append(json, given);
+}
+
+Jsonb *
+rp_filter_canonical(Jsonb *filter, Oid table)
+{
+	const List *conditions = conditions_make(filter, table);
+	StringInfo json = makeStringInfo();
+	int level = NewGUCNestLevel();
+	const ListCell *cell;
+
+	rp_pinned_settings_set();
+	foreach(cell, conditions)
+	{
+		const RpCondition *condition = lfirst(cell);
+		JsonbValue *allowed = allowed_of(filter, condition->column);
+
+		name_append(json, condition->column);
+		if (allowed->type != jbvBinary)
+		{
+			canonical_append(json, condition, 0, allowed);
+			continue;
+		}
+		for (int i = 0; i < list_length(condition->texts); i++)
+		{
+			appendStringInfoChar(json, i == 0 ? '[' : ',');
+			canonical_append(json, condition, i,
+							 getIthJsonbValueFromContainer(allowed->val.binary.data, i));
+		}
+		appendStringInfoChar(json, ']');
+	}
+	AtEOXact_GUC(false, level);
+	return filter != NULL ? members_parse(json) : NULL;
+}
+
+Jsonb *
+rp_filter_renamed(Jsonb *filter, RpColumnRename rename, const void *arg)
+{
+	StringInfo json = makeStringInfo();
+	const ListCell *cell;
+
+	foreach(cell, rp_filter_columns(filter))
+	{
+		name_append(json, rename(lfirst(cell), arg));
+		value_append(json, allowed_of(filter, lfirst(cell)));
+	}
+	return filter != NULL ? members_parse(json) : NULL;
+}
+
+bool
+rp_filters_are_equal(Jsonb *a, Jsonb *b)
+{
+	return a == NULL || b == NULL ? a == b : compareJsonbContainers(&a->root, &b->root) == 0;
 }
 
 static bool

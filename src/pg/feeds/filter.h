@@ -21,7 +21,7 @@ typedef struct RpCondition
 	Oid collation;
 	Oid equal;
 	FmgrInfo *equal_function;
-	List *texts; /* char *: the values as the user has written them */
+	List *texts; /* char *: the values as the filter has them */
 	Datum *values;
 } RpCondition;
 
@@ -36,6 +36,20 @@ bool rp_filter_covers(const List *conditions, TupleTableSlot *row);
 bool rp_filters_overlap(const List *a, const List *b);
 /* Return the condition for a column, or NULL. */
 const RpCondition *rp_filter_find(const List *conditions, const char *column);
+
+/*
+ * Return a filter whose texts mean in each session what they mean in this one. For example,
+ * "01.02.2027" becomes "2027-02-01". ERROR as for rp_filter_make().
+ */
+Jsonb *rp_filter_canonical(Jsonb *filter, Oid table);
+/* Return a filter in which each column has the name that rename(name, arg) returns. */
+typedef const char *(*RpColumnRename)(const char *name, const void *arg);
+Jsonb *rp_filter_renamed(Jsonb *filter, RpColumnRename rename, const void *arg);
+/* Return the names (char *) of the columns of a filter. */
+List *rp_filter_columns(Jsonb *filter);
+/* Return whether two filters, which may be NULL, have the same columns and texts. */
+bool rp_filters_are_equal(Jsonb *a, Jsonb *b);
+
 /* Return the conditions as an SQL expression; "true" if there are none. */
 char *rp_filter_clause(const List *conditions);
 

@@ -1,6 +1,6 @@
 /*
  * guard.c
- *	  Keeps clients from writing received rows, and from altering the columns of a filter.
+ *	  Keeps clients from writing received rows.
  *
  * Each row has one group that writes it. receive_table() gives the table an ordinary trigger, which
  * checks the old and the new row of each change. Like a foreign key, it does not fire for the feed
@@ -138,45 +138,4 @@ rp_feed_truncate_utility(RpUtilityCall *call)
 			write_refuse(linitial(feeds), "truncate");
 	}
 	rp_utility_continue(call);
-}
-
-static void
-column_check(Oid table, const char *column, const char *what)
-{
-	const ListCell *cell;
-
-	foreach(cell, rp_table_feeds(table))
-	{
-		const RpFeed *feed = lfirst(cell);
-
-		if (feed->filter != NULL && JB_ROOT_IS_OBJECT(feed->filter) &&
-			getKeyJsonValueFromContainer(&feed->filter->root, column, (int) strlen(column), NULL))
-			ereport(ERROR, errcode(ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST),
-					errmsg("cannot %s column \"%s\" of table \"%s\", because the filter for "
-						   "partner \"%s\" uses it",
-						   what, column, get_rel_name(table), feed->partner),
-					errhint("In one transaction, call replp2p.stop_table(), alter the table, and "
-							"define its feed again."));
-	}
-}
-
-void
-rp_feed_rename_utility(RpUtilityCall *call)
-{
-	const RenameStmt *rename = castNode(RenameStmt, call->planned->utilityStmt);
-	Oid table = rename->renameType == OBJECT_COLUMN && !rp_in_worker
-					? RangeVarGetRelid(rename->relation, NoLock, true)
-					: InvalidOid;
-
-	/* afterwards, the table is locked, and all earlier schema changes are applied */
-	rp_utility_continue(call);
-	if (OidIsValid(table))
-		column_check(table, rename->subname, "rename");
-}
-
-void
-rp_feed_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
-{
-	if (access == OAT_DROP && class_id == RelationRelationId && sub_id > 0 && !rp_in_worker)
-		column_check(object_id, get_attname(object_id, (AttrNumber) sub_id, false), "drop");
 }

@@ -7,8 +7,8 @@
  * has run if its column exists. So tables of any release, also from a dump, show what they lack.
  *
  * Each function that defines a feed runs the missing steps, since it has the turn anyway. Until
- * then, existing feeds must work without the columns of later steps. A feature that needs such a
- * column also needs all members to be updated: see rp_protocol_required().
+ * then, existing feeds must work without the columns of later steps. A step with a protocol version
+ * also waits until all members are updated.
  */
 #include "postgres.h"
 
@@ -18,6 +18,7 @@
 #include "utils/lsyscache.h"
 
 #include "feeds/state_tables.h"
+#include "node/status/protocol.h"
 #include "query/catalog.h"
 #include "schema/send/publish.h"
 #include "support/settings.h"
@@ -27,6 +28,7 @@ typedef struct Step
 	const char *table;
 	const char *column; /* one that the step adds */
 	const char *command;
+	uint8 protocol; /* that the group must have reached */
 } Step;
 
 /* ONLY APPEND steps that add a column with a default, because existing feeds do not write it. */
@@ -49,6 +51,10 @@ static const Step steps[] = {
 	{"handovers", "node_name",
 	 "CREATE TABLE " RP_FEEDS_SCHEMA ".handovers (node_name name PRIMARY KEY,"
 	 " handover bigint NOT NULL)"},
+	{"definitions", "id",
+	 "CREATE TABLE " RP_FEEDS_SCHEMA ".definitions (id bigint PRIMARY KEY,"
+	 " definition jsonb NOT NULL, names text[] NOT NULL, ended_on bytea, ended_at bigint)",
+	 P2P_PROTOCOL_PRIVATE_FEEDS},
 };
 
 /* Return the roles that a new object can have privileges for, as a list for REVOKE. */
@@ -63,7 +69,7 @@ default_grantees(void)
 }
 
 void
-rp_feed_state_create(void)
+rp_feed_state_create(RpNode *node)
 {
 	rp_publish_command("CREATE SCHEMA " RP_FEEDS_SCHEMA);
 	rp_publish_command("COMMENT ON SCHEMA " RP_FEEDS_SCHEMA " IS 'state of the feeds of replp2p; "
@@ -72,18 +78,19 @@ rp_feed_state_create(void)
 		psprintf("REVOKE ALL ON SCHEMA " RP_FEEDS_SCHEMA " FROM %s", default_grantees()));
 	/* for pg_dump */
 	rp_publish_command("GRANT USAGE ON SCHEMA " RP_FEEDS_SCHEMA " TO pg_database_owner");
-	rp_feed_state_migrate();
+	rp_feed_state_migrate(node);
 }
 
 void
-rp_feed_state_migrate(void)
+rp_feed_state_migrate(RpNode *node)
 {
 	bool has_changed = false;
 
 	for (const Step *step = steps; step < steps + lengthof(steps); step++)
 	{
 		if (get_attnum(rp_table_of(RP_FEEDS_SCHEMA, step->table), step->column) !=
-			InvalidAttrNumber)
+				InvalidAttrNumber ||
+			(step->protocol != 0 && !rp_protocol_reached(node, step->protocol)))
 			continue;
 		rp_publish_command(step->command);
 		CommandCounterIncrement();
@@ -102,26 +109,37 @@ rp_feed_state_migrate(void)
 void
 rp_feed_state_drop(void)
 {
-	rp_publish_command("DROP TABLE " RP_FEEDS_SCHEMA ".positions, " RP_FEEDS_SCHEMA
-					   ".tables, " RP_FEEDS_SCHEMA ".waiting, " RP_FEEDS_SCHEMA ".handovers");
+	for (const Step *step = steps; step < steps + lengthof(steps); step++)
+	{
+		if (!OidIsValid(rp_table_of(RP_FEEDS_SCHEMA, step->table)))
+			continue;
+		rp_publish_command(psprintf("DROP TABLE " RP_FEEDS_SCHEMA ".%s", step->table));
+		CommandCounterIncrement();
+	}
 	rp_publish_command("DROP SCHEMA " RP_FEEDS_SCHEMA);
 	CommandCounterIncrement();
 }
 
 /* Our statements run as a superuser, and the owner of a table could make them run its code. */
 void
+rp_feed_state_owner_check(const char *name)
+{
+	Oid table = rp_table_of(RP_FEEDS_SCHEMA, name);
+
+	if (!OidIsValid(table) || !superuser_arg(rp_table_owner(table)) ||
+		!superuser_arg(rp_namespace_owner(get_rel_namespace(table))))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("table " RP_FEEDS_SCHEMA ".%s is missing, or belongs to no superuser", name),
+				errhint("Give the schema and its tables to a superuser. replp2p.add_partner() "
+						"creates a missing table."));
+}
+
+void
 rp_feed_state_owners_check(void)
 {
 	for (const Step *step = steps; step < steps + lengthof(steps); step++)
 	{
-		Oid table = rp_table_of(RP_FEEDS_SCHEMA, step->table);
-
-		if (!OidIsValid(table) || !superuser_arg(rp_table_owner(table)) ||
-			!superuser_arg(rp_namespace_owner(get_rel_namespace(table))))
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("table " RP_FEEDS_SCHEMA ".%s is missing, or belongs to no superuser",
-						   step->table),
-					errhint("Give the schema and its tables to a superuser. replp2p.add_partner() "
-							"creates a missing table."));
+		if (step->protocol == 0 || OidIsValid(rp_table_of(RP_FEEDS_SCHEMA, step->table)))
+			rp_feed_state_owner_check(step->table);
 	}
 }

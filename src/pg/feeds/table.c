@@ -162,6 +162,29 @@ column_find(const RpFeedTable *table, const char *name)
 	return -1;
 }
 
+/* The filter of a receiver limits the values of its columns, so these need not be listed. */
+static bool
+is_writable(const RpFeedTable *table, const char *name)
+{
+	return table->feed->columns == NIL || rp_texts_contain(table->feed->columns, name) ||
+		   rp_filter_find(table->filter, name) != NULL;
+}
+
+void
+rp_feed_writable_check(const RpFeedTable *table)
+{
+	const ListCell *cell;
+
+	foreach(cell, key_names(table->rel))
+	{
+		if (!is_writable(table, lfirst(cell)))
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("the received columns of table \"%s\" lack column \"%s\" of its key",
+						   RelationGetRelationName(table->rel), (char *) lfirst(cell)),
+					errhint("Name it in the argument columns of replp2p.receive_table()."));
+	}
+}
+
 static RpFeedColumn *
 column_add(RpFeedTable *table, const char *name)
 {
@@ -171,8 +194,9 @@ column_add(RpFeedTable *table, const char *name)
 	AttrNumber attnum = strlen(name) < NAMEDATALEN ? get_attnum(relid, name) : InvalidAttrNumber;
 
 	*column = (RpFeedColumn) {name};
-	column->is_ignored = attnum <= 0 || (table->feed->direction == RP_RECEIVE &&
-										 get_attgenerated(relid, attnum) != '\0');
+	column->is_ignored =
+		attnum <= 0 || (table->feed->direction == RP_RECEIVE &&
+						(get_attgenerated(relid, attnum) != '\0' || !is_writable(table, name)));
 	if (!column->is_ignored)
 		get_atttypetypmodcoll(relid, attnum, &column->type, &column->typmod, &column->collation);
 	if (condition != NULL && list_length(condition->texts) == 1)
@@ -193,7 +217,8 @@ leaves_bind(RpFeedTable *table)
 		leaf->attnums = palloc0_array(AttrNumber, table->ncolumns);
 		for (int i = 0; i < table->ncolumns; i++)
 		{
-			if (!table->columns[i].is_ignored)
+			if (!table->columns[i].is_ignored &&
+				!(table->columns[i].is_withdrawn && table->feed->direction == RP_SEND))
 				leaf->attnums[i] = get_attnum(relid, table->columns[i].name);
 		}
 		for (int k = 0; k < leaf->key.n; k++)
@@ -243,7 +268,8 @@ rp_feed_columns_choose(RpFeedTable *table)
 
 		if (!att->attisdropped && !rp_texts_contain(key, name) &&
 			(att->attgenerated == '\0' || att->attgenerated == ATTRIBUTE_GENERATED_STORED) &&
-			(chosen == NIL || rp_texts_contain(chosen, name)))
+			(chosen == NIL || rp_texts_contain(chosen, name) ||
+			 rp_texts_contain(table->feed->withdrawn, name)))
 			others = lappend(others, name);
 	}
 	table->columns = palloc_array(RpFeedColumn, desc->natts);
@@ -258,7 +284,8 @@ rp_feed_columns_choose(RpFeedTable *table)
 	}
 	table->nkeys = table->ncolumns;
 	foreach(cell, rp_texts_sorted(others))
-		(void) column_add(table, lfirst(cell));
+		column_add(table, lfirst(cell))->is_withdrawn =
+			chosen != NIL && !rp_texts_contain(chosen, lfirst(cell));
 	table->nsent = table->ncolumns;
 	leaves_bind(table);
 }
@@ -304,6 +331,7 @@ rp_feed_columns_match(RpFeedTable *table, P2pBlock described)
 	for (P2pReader r = rp_block_reader(described); rp_wire_continues(&r);)
 	{
 		P2pFeedColumn sent;
+		RpFeedColumn *column;
 		const char *name;
 
 		p2p_get_feed_column(&r, &sent);
@@ -312,12 +340,15 @@ rp_feed_columns_match(RpFeedTable *table, P2pBlock described)
 			(sent.is_key && (table->nkeys < table->ncolumns || table->nkeys == INDEX_MAX_KEYS)))
 			rp_wire_refuse();
 		table->nkeys += sent.is_key;
-		if (column_add(table, name)->is_ignored && sent.is_key && !sent.is_fixed)
+		column = column_add(table, name);
+		column->is_withdrawn = sent.is_withdrawn;
+		if (column->is_ignored && sent.is_key && !sent.is_fixed)
 			match_refuse(table, name, "is in the sender's key, and the receiver lacks it");
 	}
 	if (table->nkeys == 0)
 		rp_wire_refuse();
 	table->nsent = table->ncolumns;
+	rp_feed_writable_check(table);
 	filled_columns_add(table);
 	leaves_bind(table);
 }
@@ -330,7 +361,7 @@ rp_feed_columns_describe(const RpFeedTable *table)
 	for (int i = 0; i < table->nsent; i++)
 	{
 		P2pFeedColumn column = {rp_wire_text(table->columns[i].name), i < table->nkeys,
-								table->columns[i].one != NULL};
+								table->columns[i].one != NULL, table->columns[i].is_withdrawn};
 
 		RP_WIRE_PUT(described, p2p_put_feed_column, &column);
 	}

@@ -20,7 +20,8 @@ typedef struct RpFeedColumn
 	Oid type;
 	int32 typmod;
 	Oid collation;
-	bool is_ignored;        /* the receiver lacks it, or computes it */
+	bool is_ignored;        /* the receiver lacks it, computes it, or does not let it be written */
+	bool is_withdrawn;      /* it travels as NULL, and the receiver resets it to its default */
 	const RpCondition *one; /* the filter allows only one value; otherwise NULL */
 } RpFeedColumn;
 
@@ -63,6 +64,8 @@ RpFeedTable *rp_feed_table_open(const RpFeed *feed, LOCKMODE lock);
 void rp_feed_columns_choose(RpFeedTable *table);
 /* For a receiver: match the columns that the sender has described. ERROR if the keys do not fit. */
 void rp_feed_columns_match(RpFeedTable *table, P2pBlock described);
+/* For a receiver: ERROR if the columns that the partner can write do not determine a row. */
+void rp_feed_writable_check(const RpFeedTable *table);
 /* Close a table. Its locks stay until the transaction ends. */
 void rp_feed_table_close(RpFeedTable *table);
 

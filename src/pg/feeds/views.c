@@ -16,6 +16,8 @@
 
 #include "feeds/comparison.h"
 #include "feeds/feed_node.h"
+#include "feeds/former_feeds.h"
+#include "feeds/problems.h"
 #include "feeds/status.h"
 #include "feeds/views.h"
 #include "node/progress/leadership.h"
@@ -32,15 +34,11 @@ PG_FUNCTION_INFO_V1(rp_get_feeds);
 PG_FUNCTION_INFO_V1(rp_get_waiting_rows);
 
 static const char *const state_names[] = {
-	[RP_FEED_IS_STOPPED] = "stopped",
-	[RP_FEED_IS_FAILING] = "failing",
-	[RP_FEED_IS_LATE] = "late",
-	[RP_FEED_IS_NOT_SENT] = "not sent",
-	[RP_FEED_IS_COMPARING] = "comparing",
-	[RP_FEED_IS_ELSEWHERE] = "elsewhere",
-	[RP_FEED_IS_NOT_RECEIVED] = "not received",
-	[RP_FEED_IS_STARTING] = "starting",
-	[RP_FEED_IS_CURRENT] = "current",
+	[RP_FEED_IS_STOPPED] = "stopped",     [RP_FEED_IS_BROKEN] = "broken",
+	[RP_FEED_IS_FAILING] = "failing",     [RP_FEED_IS_LATE] = "late",
+	[RP_FEED_IS_NOT_SENT] = "not sent",   [RP_FEED_IS_COMPARING] = "comparing",
+	[RP_FEED_IS_ELSEWHERE] = "elsewhere", [RP_FEED_IS_NOT_RECEIVED] = "not received",
+	[RP_FEED_IS_STARTING] = "starting",   [RP_FEED_IS_CURRENT] = "current",
 };
 
 /* What the rows of one partner and direction have in common. */
@@ -177,7 +175,7 @@ state_find(const FeedView *view, const RpFeed *feed, const RpReceivedTable *tabl
 
 /* Return the columns that only the sender has. This takes no lock on the table. */
 static List *
-columns_missing(Oid relid, const RpReceivedTable *table)
+columns_missing(const RpFeed *feed, const RpReceivedTable *table)
 {
 	List *names = NIL;
 
@@ -186,10 +184,36 @@ columns_missing(Oid relid, const RpReceivedTable *table)
 		P2pFeedColumn column;
 
 		p2p_get_feed_column(&r, &column);
-		if (!column.is_key && get_attnum(relid, rp_wire_string(column.name)) == InvalidAttrNumber)
+		if (!column.is_key && !column.is_withdrawn && feed->columns == NIL &&
+			get_attnum(feed->table, rp_wire_string(column.name)) == InvalidAttrNumber)
 			names = lappend(names, rp_wire_string(column.name));
 	}
 	return names;
+}
+
+static void
+problem_note(RpFeedRow *row, const RpReceivedTable *table)
+{
+	bool flows = row->state == RP_FEED_IS_CURRENT || row->state == RP_FEED_IS_COMPARING;
+	const char *problem =
+		rp_feed_problem(row->feed, flows, table != NULL ? table->columns : (P2pBlock) {NULL, 0});
+
+	if (problem == NULL || row->state == RP_FEED_IS_STOPPED)
+		return;
+	row->state = RP_FEED_IS_BROKEN;
+	row->error = problem;
+}
+
+static RpFeedRow *
+lost_row_make(const RpPartner *partner, const RpFeed *feed)
+{
+	RpFeedRow *row = palloc_object(RpFeedRow);
+
+	*row = (RpFeedRow) {partner, feed, get_rel_name(feed->table), RP_FEED_IS_BROKEN,
+						.error = psprintf("the feed belongs to a former table of this name. Call "
+										  "replp2p.%s_table() or stop_table() for this one.",
+										  rp_direction_names[feed->direction])};
+	return row;
 }
 
 /* Return NULL if the table has been dropped. */
@@ -213,17 +237,17 @@ row_make(const FeedView *view, const RpFeed *feed)
 	else
 		rp_error_hide_rows(status.error, status.quotes_rows);
 	row = palloc_object(RpFeedRow);
-	*row =
-		(RpFeedRow) {.partner = view->partner,
-					 .feed = feed,
-					 .table_name = name,
-					 .state = state_find(view, feed, table),
-					 .done_at = status.done_at,
-					 .missing_columns = table != NULL ? columns_missing(feed->table, table) : NIL,
-					 .error = pstrdup(status.error),
-					 .failing_since = status.failing_since};
+	*row = (RpFeedRow) {.partner = view->partner,
+						.feed = feed,
+						.table_name = name,
+						.state = state_find(view, feed, table),
+						.done_at = status.done_at,
+						.missing_columns = table != NULL ? columns_missing(feed, table) : NIL,
+						.error = pstrdup(status.error),
+						.failing_since = status.failing_since};
 	if (row->state == RP_FEED_IS_FAILING || row->state == RP_FEED_IS_LATE)
 		row->since = view->idle_since;
+	problem_note(row, table);
 	return row;
 }
 
@@ -269,6 +293,13 @@ rp_feed_rows(void)
 
 	foreach(cell, definitions->partners)
 		rows = list_concat(rows, partner_rows(node, definitions, lfirst(cell)));
+	foreach(cell, node != NULL ? rp_lost_feeds() : NIL)
+	{
+		const RpPartner *partner = rp_partner_find(definitions, ((RpFeed *) lfirst(cell))->partner);
+
+		if (partner != NULL)
+			rows = lappend(rows, lost_row_make(partner, lfirst(cell)));
+	}
 	return rows;
 }
 

@@ -19,6 +19,7 @@
 #include "feeds/feed_node.h"
 #include "feeds/inbox.h"
 #include "feeds/line.h"
+#include "feeds/migration.h"
 #include "feeds/receive.h"
 #include "feeds/state.h"
 #include "feeds/worker.h"
@@ -192,6 +193,7 @@ rp_feed_main(Datum dboid)
 
 		(void) rp_worker_check(worker.node, RP_WORKER_FEED);
 		plan_renew(&worker);
+		rp_feeds_migrate_if_due(worker.node);
 		rp_inbox_serve(worker.node);
 		due_us = worker.planned_us + PLAN_US;
 		foreach(cell, worker.lines)

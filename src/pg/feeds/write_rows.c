@@ -19,6 +19,8 @@
 #include "access/xact.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "optimizer/optimizer.h"
+#include "rewrite/rewriteHandler.h"
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -55,6 +57,7 @@ typedef struct ColumnInput
 	FmgrInfo function;
 	Oid ioparam;
 	Oid role;
+	ExprState *reset; /* the default of a withdrawn column; NULL if it has none */
 } ColumnInput;
 
 /* A row that may violate a deferrable constraint. */
@@ -92,7 +95,8 @@ leaf_map(const RpFeedTable *table, const RpLeaf *leaf)
 	{
 		for (int i = 0; i < table->ncolumns; i++)
 		{
-			if (strcmp(table->columns[i].name, described.columns[c].name) == 0)
+			if (leaf->attnums[i] > 0 &&
+				strcmp(table->columns[i].name, described.columns[c].name) == 0)
 			{
 				described.columns[n++] = described.columns[c];
 				break;
@@ -161,6 +165,20 @@ row_find(Writing *writing, P2pBlock key)
 }
 
 static void
+reset_prepare(ColumnInput *input, Relation rel, const char *column)
+{
+	Node *value = build_column_default(rel, get_attnum(RelationGetRelid(rel), column));
+	RpOwner before;
+
+	if (value == NULL)
+		return;
+	input->role = rp_expression_role(value, rel->rd_rel->relowner);
+	rp_owner_begin(input->role, &before);
+	input->reset = ExecInitExpr(expression_planner((Expr *) value), NULL);
+	rp_owner_end(&before);
+}
+
+static void
 inputs_prepare(Writing *writing)
 {
 	const RpFeedTable *table = writing->table;
@@ -175,6 +193,9 @@ inputs_prepare(Writing *writing)
 		getTypeInputInfo(table->columns[i].type, &function, &input->ioparam);
 		fmgr_info(function, &input->function);
 		input->role = rp_input_role(table->columns[i].type, table->rel->rd_rel->relowner);
+		input->reset = NULL;
+		if (table->columns[i].is_withdrawn)
+			reset_prepare(input, table->rel, table->columns[i].name);
 	}
 }
 
@@ -196,9 +217,11 @@ values_parse(Writing *writing, P2pBlock row)
 		if (column->is_ignored)
 			continue;
 		rp_owner_begin(input->role, &before);
-		writing->values[i] =
-			InputFunctionCall(&input->function, text, input->ioparam, column->typmod);
 		writing->nulls[i] = text == NULL;
+		writing->values[i] =
+			input->reset != NULL
+				? ExecEvalExpr(input->reset, CreateStandaloneExprContext(), &writing->nulls[i])
+				: InputFunctionCall(&input->function, text, input->ioparam, column->typmod);
 		rp_owner_end(&before);
 	}
 	rp_owner_end(&as_owner);
@@ -469,7 +492,8 @@ rp_received_rows_write(RpRoundWrites *round, RpFeedTable *table, const List *row
 											   : RP_WAITS_NOT;
 	}
 	inputs_prepare(&writing);
-	rows_visit(&writing, rows, row_remove);
+	if (!table->feed->keeps_rows)
+		rows_visit(&writing, rows, row_remove);
 	rows_visit(&writing, rows, row_update);
 	rows_visit(&writing, writing.inserts, row_insert);
 	deferred_judge(&writing);

@@ -15,7 +15,7 @@
 #include "node/progress/leadership.h"
 
 #define FIRST_CODE P2P_FOUND_FEED_STOPPED
-#define LAST_CODE P2P_FOUND_FEED_ROWS_WAIT
+#define LAST_CODE P2P_FOUND_FEED_BROKEN
 
 /* For each code: the facts of the first partner, and in number1, how many partners have it. */
 typedef struct Troubles
@@ -59,6 +59,9 @@ feed_check(const RpHealthRun *run, Troubles *troubles, const RpFeedRow *row)
 	if (row->state == RP_FEED_IS_STOPPED)
 		trouble_add(troubles, sends ? P2P_FOUND_FEED_STOPPED_THERE : P2P_FOUND_FEED_STOPPED,
 					row->partner, (RpFacts) {.more = rp_because(row->error)});
+	else if (row->state == RP_FEED_IS_BROKEN)
+		trouble_add(troubles, P2P_FOUND_FEED_BROKEN, row->partner,
+					(RpFacts) {.b = row->table_name, .more = rp_because(row->error)});
 	else if (lasts && row->state == RP_FEED_IS_NOT_SENT)
 		trouble_add(troubles, P2P_FOUND_FEED_NOT_SENT, row->partner,
 					(RpFacts) {.b = row->table_name, .since = row->since});

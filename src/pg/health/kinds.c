@@ -668,6 +668,10 @@ static const RpKind kinds[] = {
 		 "Start it, or let it join again. Or choose another one with replp2p.set_feed_node(), "
 		 "which begins when the former one has handed over, or is no member.",
 		 true},
+	[P2P_FOUND_FEED_BROKEN] =
+		{"feeds", WARN,
+		 "the feed of table {b} with partner {a} no longer fits the schema" OF_PARTNERS "{more}",
+		 "See error_message in replp2p.feeds. Correct the table, or define its feed again.", true},
 	[P2P_FOUND_LOCK_HELD_TWICE] =
 		{"locks", WARN,
 		 "the session with PID {1} has the advisory lock {b}, and so has PID {2} of node {a}",

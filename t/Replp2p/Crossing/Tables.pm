@@ -137,13 +137,13 @@ sub into { return $_[0]->has('inherited') ? "$_[0]{name}_child" : $_[0]{name} }
 # Return the tables that have rows.
 sub stores { return @{ $_[0]{leaves} }, $_[0]->has('foreign_key') ? "$_[0]{name}_ref" : () }
 
-# Return the arguments of send_table() and receive_table() for each of its feeds. The filter covers all rows.
+# Return the arguments of send_table() and receive_table() for each of its feeds, children first. The filter covers all rows.
 sub feeds
 {
 	my ($self) = @_;
 	my %is_leaf = map { $_ => 1 } @{ $self->{leaves} };
 
-	return map { "'$_'" } $self->stores unless $self->is_partitioned;
+	return map { "'$_'" } reverse $self->stores unless $self->is_partitioned;
 	return qq{'$self->{name}', '{"p": [0, 1, 2, 3]}'},
 	  map { "'$_'" } grep { !$is_leaf{$_} } $self->stores;
 }
