@@ -783,6 +783,10 @@ GRANT EXECUTE ON FUNCTION
 	TO PUBLIC;
 GRANT SELECT ON replp2p.lost_work, replp2p.lost_work_history TO PUBLIC;
 
+COMMENT ON COLUMN replp2p.feeds.columns IS 'Which columns are sent or written; null for all.';
+COMMENT ON COLUMN replp2p.feeds.state IS 'current, starting, comparing, not sent (by the partner), not received (by the partner), late, failing, broken (by a schema change), stopped, or elsewhere (another member runs it).';
+COMMENT ON COLUMN replp2p.feeds.error_message IS 'Why the last round has failed, or the feed is broken.';
+
 DROP FUNCTION replp2p.receive_table(name, regclass, jsonb);
 CREATE FUNCTION replp2p.receive_table(partner name, relation regclass, filter jsonb DEFAULT NULL, columns text[] DEFAULT NULL,
 	deletes boolean DEFAULT true, replace boolean DEFAULT false) RETURNS void

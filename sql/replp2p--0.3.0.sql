@@ -3914,11 +3914,11 @@ COMMENT ON COLUMN replp2p.feeds.partner IS 'Name of the partner.';
 COMMENT ON COLUMN replp2p.feeds.direction IS 'send or receive.';
 COMMENT ON COLUMN replp2p.feeds.relation IS 'The table.';
 COMMENT ON COLUMN replp2p.feeds.filter IS 'Which rows; null for all.';
-COMMENT ON COLUMN replp2p.feeds.columns IS 'Which columns are sent; null for all.';
-COMMENT ON COLUMN replp2p.feeds.state IS 'current, starting, comparing, not sent (by the partner), not received (by the partner), late, failing, stopped, or elsewhere (another member runs it).';
+COMMENT ON COLUMN replp2p.feeds.columns IS 'Which columns are sent or written; null for all.';
+COMMENT ON COLUMN replp2p.feeds.state IS 'current, starting, comparing, not sent (by the partner), not received (by the partner), late, failing, broken (by a schema change), stopped, or elsewhere (another member runs it).';
 COMMENT ON COLUMN replp2p.feeds.lag IS 'Time since the last round on this node.';
 COMMENT ON COLUMN replp2p.feeds.missing_columns IS 'Columns that the partner sends, and the table lacks.';
-COMMENT ON COLUMN replp2p.feeds.error_message IS 'Why the last round has failed.';
+COMMENT ON COLUMN replp2p.feeds.error_message IS 'Why the last round has failed, or the feed is broken.';
 COMMENT ON COLUMN replp2p.feeds.failing_since IS 'Since when the rounds fail.';
 
 CREATE FUNCTION replp2p.get_waiting_rows(OUT partner name, OUT relation regclass, OUT key jsonb, OUT reason text,

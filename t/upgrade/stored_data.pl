@@ -210,7 +210,12 @@ sub release_opens
 	is($g->sql($_, "$HISTORY WHERE id <= $newest{$_}"), $history{$_}, "the conflicts on $_") foreach $g->names;
 	$led->sql(leader_await($led, $led->names), 'INSERT INTO sale DEFAULT VALUES');
 	ok($led->eventually($_, 'SELECT count(*) = 11 FROM sale'), "the leader's commits on $_") foreach $led->names;
-	arrives($led, 'parcel', '(1,c) (2,c)', 'the feed goes on') if $has_feeds;
+	if ($has_feeds)
+	{
+		ok($_->eventually(($_->names)[-1], q{SELECT bool_and(label !~ 'name|partner') FROM pg_seclabel}), 'the labels show no definition')
+		  foreach $g, $led;
+		arrives($led, 'parcel', '(1,c) (2,c)', 'the feed goes on');
+	}
 
 	$g->add_cluster('new');
 	$g->join('new', 'c');

@@ -608,15 +608,15 @@ sub feed
 	my ($x, @cells) = @_;
 	my $g = $x->group;
 	my @tables = grep { !feed_detour($_) } tables_of(@cells);
-	my $feeds = sub { join '', map { "SELECT replp2p.$_[0]_table('$_[1]', $_);\n" } "'marker'", map { $_->feeds } @tables };
+	my $feeds = sub { join '', map { "SELECT replp2p.$_[0]_table('$_[1]', $_$_[2]);\n" } "'marker'", map { $_->feeds } @tables };
 	my $comparisons = 'SELECT table_name, started FROM replp2p_feeds.tables';
 
 	$g->sql_all('SELECT replp2p.resume_apply()');    # the partner's role and the definitions are schema changes
 	my $partner = $x->partner;
-	$x->finish($x->start('a', "BEGIN; SELECT replp2p.add_partner('partner', role => 'partner');\n" . $feeds->('send', 'partner') . 'COMMIT'));
+	$x->finish($x->start('a', "BEGIN; SELECT replp2p.add_partner('partner', role => 'partner');\n" . $feeds->('send', 'partner', '') . 'COMMIT'));
 	$x->settle;
 	$x->finish($x->start('partner', "BEGIN; SELECT replp2p.add_partner('group', dsn => '@{[ partner_dsn($g, 'partner') ]}');\n"
-		  . $feeds->('receive', 'group') . 'COMMIT'));
+		  . $feeds->('receive', 'group', ', replace => true') . 'COMMIT'));
 	$x->partner_await;
 	die "after the first comparison, $_->[2]\n" foreach $x->partner_differences(@cells);
 
@@ -629,7 +629,26 @@ sub feed
 	my @compared = grep { !$before{$_} } split /\n/, first_sql($partner, $comparisons);
 
 	die "the partner has compared again: @compared\n" if @compared && !Replp2p::Crossing::Changes::empties($cells[0][1]);
+	feed_alter($x, @cells);
 	return sprintf('the partner has compared %d tables, and %d of them again', scalar keys %before, scalar @compared);
+}
+
+# Both groups run the same migration, one after the other, and then undo it in the opposite order.
+sub feed_alter
+{
+	my ($x, @cells) = @_;
+	my @tables = grep { !feed_detour($_) } tables_of(@cells);
+	my @groups = rand() < 0.5 ? qw(a partner) : qw(partner a);
+
+	foreach my $is_undone (0, 1)
+	{
+		$x->finish($x->start($_, join '', map { alteration($_, $is_undone) } @tables)) foreach @groups, 'plain';
+		$x->settle;
+		$x->partner_await;
+		die "after a migration of @groups, $_->[2]\n" foreach $is_undone ? () : $x->partner_differences(@cells);
+		@groups = reverse @groups;
+	}
+	return;
 }
 
 sub feed_undo
