@@ -10,10 +10,11 @@ use strict;
 use warnings;
 
 use Exporter 'import';
+use PostgreSQL::Test::Utils;
 use Replp2p;
 use Test::More;
 
-our @EXPORT = qw(feed_group partners partner_dsn flow rows_query arrives first_sql feed_state feeds_report);
+our @EXPORT = qw(feed_group partners partner_dsn tls_enable flow rows_query arrives first_sql feed_state feeds_report);
 
 # Make a group with these nodes and this schema, whose rounds follow each other quickly. Options: of Replp2p->group().
 sub feed_group
@@ -26,22 +27,38 @@ sub feed_group
 # Run SQL on the first node of a group.
 sub first_sql { return $_[0]->sql(($_[0]->names)[0], $_[1]) }
 
-# Return the dsn by which a role reaches all nodes of a group.
+# Return the dsn by which a role reaches all nodes of a group. It ends with `tls`, or else needs no TLS.
 sub partner_dsn
 {
-	my ($g, $role) = @_;
+	my ($g, $role, $tls) = @_;
 
-	return sprintf('host=%s port=%s dbname=%s user=%s', join(',', ('127.0.0.1') x $g->names),
-		join(',', map { $_->port } $g->nodes), $Replp2p::DB, $role);
+	return sprintf('host=%s port=%s dbname=%s user=%s%s', join(',', ('127.0.0.1') x $g->names),
+		join(',', map { $_->port } $g->nodes), $Replp2p::DB, $role, $tls // ' sslmode=disable');
+}
+
+# Give each node of a group a certificate, and let it accept TLS.
+sub tls_enable
+{
+	my ($g) = @_;
+
+	foreach my $name ($g->names)
+	{
+		my $dir = $g->node($name)->data_dir;
+
+		system_or_bail(qw(openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -subj /CN=test),
+			'-keyout', "$dir/server.key", '-out', "$dir/server.crt");
+		$g->set($name, 'ssl', 'on');
+	}
 }
 
 # Let the group $client connect to the group $server. Each name is that of the other group, and the first is also a role.
+# tls: as for partner_dsn().
 sub partners
 {
-	my ($server, $client_name, $client, $server_name) = @_;
+	my ($server, $client_name, $client, $server_name, $tls) = @_;
 
 	$server->ddl("CREATE ROLE $client_name LOGIN; SELECT replp2p.add_partner('$client_name', role => '$client_name')");
-	$client->ddl("SELECT replp2p.add_partner('$server_name', dsn => '@{[ partner_dsn($server, $client_name) ]}')");
+	$client->ddl("SELECT replp2p.add_partner('$server_name', dsn => '@{[ partner_dsn($server, $client_name, $tls) ]}')");
 }
 
 # Let a table flow, with the filters of the sender and of the receiver.

@@ -34,6 +34,7 @@ sub section_run
 }
 
 my ($hq, $shop, $eu, $us) = map { feed_group([$_]) } qw(hq shop eu us);
+tls_enable($_) foreach $hq, $us;
 
 section_run('Shops', headquarters => $hq, shop => $shop);
 arrives($shop, 'price', '(7,1,250,)', 'the shop has its price, without the cost');

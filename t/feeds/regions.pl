@@ -140,7 +140,7 @@ foreach my $region (@regions)
 	$writer{$region} = leader_await($g, $name);
 	all_follow($g);
 }
-dsn_set(Replp2p::dsn($g{eu}->node('d'), undef, 'us'));
+dsn_set(Replp2p::dsn($g{eu}->node('d'), undef, 'us') . ' sslmode=disable');
 $g{eu}->sql($_, q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'us'}) foreach qw(a b c);
 exchange('nodes that have joined send and receive');
 

@@ -209,7 +209,7 @@ sub proxy_start
 subtest 'No connection carries more than a tenth of a table' => sub {
 	my $port = proxy_start($hq->node($leader)->port);
 
-	first_sql($shop{1}, "SELECT replp2p.add_partner('hq', dsn => 'host=127.0.0.1 port=$port dbname=postgres user=shop1')");
+	first_sql($shop{1}, "SELECT replp2p.add_partner('hq', dsn => 'host=127.0.0.1 port=$port dbname=postgres user=shop1 sslmode=disable')");
 	$shop{1}->restart('s1', 'fast');
 	$shop{1}->up('s1');
 	on_hq(q{INSERT INTO price SELECT 1, i, repeat(md5(i::text), 16) FROM generate_series(1001, 3000) i});

@@ -57,7 +57,7 @@ sub add_shop
 	$origin->sql("CREATE ROLE $name LOGIN");
 	$origin->sql("SELECT replp2p.add_partner('$name', role => '$name')");
 	$origin->sql("SELECT replp2p.send_table('$name', '$table', jsonb_build_object('$column', $value))");
-	$shop->sql(sprintf("SELECT replp2p.add_partner('origin', dsn => '%s')", $origin->dsn($name)));
+	$shop->sql(sprintf("SELECT replp2p.add_partner('origin', dsn => '%s sslmode=disable')", $origin->dsn($name)));
 	$shop->sql("SELECT replp2p.receive_table('origin', '$table')");
 	$shop->poll("SELECT state = 'current' FROM replp2p.feeds", 'first comparison');
 }
