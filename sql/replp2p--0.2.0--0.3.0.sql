@@ -520,6 +520,9 @@ CREATE OR REPLACE VIEW replp2p.conflicts AS
 						 (SELECT node_name FROM replp2p.member_names WHERE slot = h.remote_slot) AS remote_origin) r;
 COMMENT ON COLUMN replp2p.conflicts.is_loss IS 'Whether a write has lost. If not, the row has both, or one has overwritten the other as on one server.';
 COMMENT ON COLUMN replp2p.conflicts.resolution IS 'apply_remote or keep_local (that version won), merged, partly_lost (merged, but a statement has lost), displaced, or error_winner_stands (a custom function failed or a merged row was invalid, and the latest version won).';
+COMMENT ON COLUMN replp2p.feeds.state IS 'current, starting, comparing, not sent (by the partner), not received (by the partner), late, failing, stopped, or elsewhere (this node cannot tell, for example while a member runs release 0.2.0).';
+COMMENT ON COLUMN replp2p.feeds.lag IS 'Time since the last complete round on any member. If none is known, time since the rounds are missed.';
+
 COMMENT ON VIEW replp2p.conflicts IS
 'the conflicts that this node has resolved, with both rows and the result, the failed changes that it has skipped, and the rows that it had before it joined again; relationship is concurrent, after (the incoming change had seen the other row) or NULL (no conflict); shows only tables that the user owns, unless this view was granted to the user; limited by replp2p.conflict_history_days and replp2p.conflict_history_rows';
 

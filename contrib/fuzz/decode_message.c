@@ -11,6 +11,7 @@
 #include "p2p_compare.h"
 #include "p2p_copy.h"
 #include "p2p_delta.h"
+#include "p2p_feed_report.h"
 #include "p2p_fetch.h"
 #include "p2p_lock_message.h"
 #include "p2p_message.h"
@@ -129,6 +130,25 @@ lock_envelopes(const uint8_t *bytes, size_t length)
 	}
 }
 
+static void
+feed_reports(const uint8_t *bytes, size_t length)
+{
+	P2pReader r = fuzz_reader(bytes, length);
+
+	while (p2p_reader_left(&r) > 0)
+	{
+		const uint8_t *begin = bytes + r.pos;
+		P2pWriter w = fuzz_writer();
+		P2pFeedReport report;
+
+		p2p_get_feed_report(&r, &report);
+		if (r.bad)
+			return;
+		p2p_put_feed_report(&w, &report);
+		FUZZ_REQUIRE(begin + w.length == bytes + r.pos && memcmp(w.data, begin, w.length) == 0);
+	}
+}
+
 void
 fuzz_message(const uint8_t *bytes, size_t length)
 {
@@ -194,6 +214,9 @@ fuzz_message(const uint8_t *bytes, size_t length)
 			break;
 		case P2P_MSG_LOCKS:
 			lock_envelopes(bytes, length);
+			break;
+		case P2P_MSG_FEEDS:
+			feed_reports(bytes, length);
 			break;
 		case P2P_MSG_FETCH:
 			ROUND_TRIP(P2pFetch, p2p_get_fetch, put_fetch, SIZE_MAX);

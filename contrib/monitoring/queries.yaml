@@ -194,7 +194,7 @@ replp2p_feed:
         description: "Number of tables whose feed is in this state"
     - lag_seconds:
         usage: "GAUGE"
-        description: "Time since their last round on this node"
+        description: "Time since their last round"
 
 replp2p_server:
   query: |

@@ -26,9 +26,8 @@ static const char feeds_table_sql[] =
 	" direction text, relation text, state text, lag_seconds numeric, node_name text)";
 static const char feed_errors_sql[] =
 	"SELECT DISTINCT format('%s, %s', f ->> 'partner', f ->> 'direction'), f ->> 'error_message',"
-	" CASE WHEN f ->> 'error_message' LIKE '%<insufficient privilege>%' THEN format("
-	"'The error quotes a row. A superuser sees it in replp2p.feeds on node %s.', f ->> 'node_name')"
-	" ELSE '' END"
+	" CASE WHEN f ->> 'error_message' LIKE '%<insufficient privilege>%' THEN"
+	" 'The error quotes a row. A superuser sees it in replp2p.feeds.' ELSE '' END"
 	" FROM jsonb_path_query($1, '$.feeds[*] ? (@.error_message != null)') f"
 	" UNION ALL SELECT format('Could not ask %s: %s', n ->> 'node_name', n ->> 'error'), '', ''"
 	" FROM jsonb_path_query($1, '$.nodes[*] ? (@.error != null)') n";
@@ -92,11 +91,58 @@ addresses_append(StringInfo dsn, const PGresult *members)
 	dsn_append(dsn, "port", ports->data);
 }
 
+static bool
+sslmode_insists(const char *mode)
+{
+	return mode != NULL && (strcmp(mode, "require") == 0 || strncmp(mode, "verify-", 7) == 0);
+}
+
+static bool
+has_tls(Session *side)
+{
+	return strcmp(sql_value(side, "SHOW ssl", NO_ARGS), "on") == 0;
+}
+
+/*
+ * Return the sslmode that holds unless --peer-dsn has one. A partner that exists keeps its own. One
+ * of release 0.2.0 may have none, and needs TLS only if the server has it.
+ */
+static const char *
+sslmode_choose(Session *node, Session *via)
+{
+	const char *former = sql_value(node, "SELECT dsn FROM replp2p.partners WHERE partner = $1",
+								   ARGS(options.argument));
+	const char *kept = former != NULL ? dsn_value(former, "sslmode") : NULL;
+	const char *of_peers = dsn_value(stored_column(via, "dsn"), "sslmode");
+
+	if (former != NULL &&
+		(sslmode_insists(kept) || (kept != NULL && strcmp(kept, "disable") == 0) || !has_tls(via)))
+		return kept;
+	return sslmode_insists(of_peers) ? of_peers : "require";
+}
+
+/* Exit if the dsn needs TLS, and the partner lacks it. Another address can be a proxy that has it. */
+static void
+tls_check(Session *node, Session *via, const char *dsn)
+{
+	const char *given = options.peer_dsn != NULL ? options.peer_dsn : "";
+	bool is_direct = dsn_value(given, "host") == NULL && dsn_value(given, "hostaddr") == NULL &&
+					 dsn_value(given, "port") == NULL;
+
+	if (!sslmode_insists(dsn_value(dsn, "sslmode")))
+		return;
+	if ((is_direct && !has_tls(via)) ||
+		sql_value(node, PEER_DSN_FAULT_SQL " AND detail LIKE '%server does not support SSL%'",
+				  ARGS(dsn)) != NULL)
+		fail("Give each of its servers a certificate, and set ssl = on. Or, to send the rows in "
+			 "clear text, add sslmode=disable to --peer-dsn.",
+			 "a server of partner \"%s\" has no TLS", text_clean(options.argument));
+}
+
 /* Return the dsn by which this group reaches the members of the partner. Voters come first. */
 static char *
-partner_dsn_choose(Session *via)
+partner_dsn_choose(Session *node, Session *via)
 {
-	const char *own = stored_column(via, "dsn");
 	StringInfo dsn = makeStringInfo();
 
 	addresses_append(dsn, sql_rows(via,
@@ -106,7 +152,7 @@ partner_dsn_choose(Session *via)
 								   NO_ARGS));
 	dsn_append(dsn, "dbname", PQdb(via->conn));
 	dsn_append(dsn, "user", psprintf("replp2p_%s_at_%s", options.name, options.argument));
-	dsn_append(dsn, "sslmode", dsn_value(own, "sslmode"));
+	dsn_append(dsn, "sslmode", sslmode_choose(node, via));
 	return peer_dsn_override(dsn->data);
 }
 
@@ -253,7 +299,7 @@ partners_connect(void)
 	static const char group_sql[] = "SELECT replp2p.group_fingerprint()";
 	Session *node = side_open(options.dbname);
 	Session *via = side_open(options.via);
-	const char *dsn = partner_dsn_choose(via);
+	const char *dsn = partner_dsn_choose(node, via);
 	const char *role = dsn_value(dsn, "user");
 	const MemberSession *members;
 	bool is_complete;
@@ -267,6 +313,7 @@ partners_connect(void)
 		fail("Name another role.", "a partner must not get the password for peers");
 	name_check(node, options.argument, role, true);
 	name_check(via, options.name, role, false);
+	tls_check(node, via, dsn);
 	members = member_sessions_of(
 		node,
 		sql_rows(node,

@@ -43,6 +43,11 @@
 /* The bytes of changed rows that a round may have. A piece has a quarter of that. */
 #define P2P_FEED_MIN_BUDGET (16 * 1024)
 #define P2P_FEED_MAX_BUDGET (8 * 1024 * 1024)
+/* A sender withholds a larger row, and each side refuses a larger message. */
+#define P2P_FEED_MAX_ROW_MB 32
+#define P2P_FEED_MAX_MESSAGE_MB 128
+#define P2P_FEED_MAX_ROW (P2P_FEED_MAX_ROW_MB * 1024 * 1024)
+#define P2P_FEED_MAX_MESSAGE (P2P_FEED_MAX_MESSAGE_MB * 1024 * 1024)
 
 /* ONLY APPEND. */
 typedef enum P2pFeedKind

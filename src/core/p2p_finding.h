@@ -157,6 +157,9 @@ typedef enum P2pFindingCode
 	P2P_FOUND_FEED_COLUMNS = 186,   /* b: table and column */
 	P2P_FOUND_FEED_ROWS_WAIT = 187, /* b: table; 2: keys of that partner */
 	P2P_FOUND_NO_FEED_NODE = 190,   /* a: its name */
+	P2P_FOUND_FEED_CLEAR_TEXT = 191,
+	P2P_FOUND_FEED_NOT_RECEIVED = 192, /* b: table; 2: tables of that partner */
+	P2P_FOUND_FEED_LARGE_ROW = 193,    /* b: table */
 
 	P2P_FOUND_LOST_ROWS = 237,           /* a: table; 1: entries of the conflict history */
 	P2P_FOUND_DOUBLED_ROWS = 238,        /* a: table; 1: updates */

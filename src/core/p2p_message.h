@@ -25,6 +25,7 @@
  *	  TUNNEL       u64 incarnation: a spoke offers this connection to its hub; the reply is the kind
  *				   TUNNEL alone (src/pg/spokes/tunnel.h)
  *	  LOCKS        messages about advisory locks (p2p_lock_message.h); so is the reply
+ *	  FEEDS        asks how the rounds with partners have ended (p2p_feed_report.h); so is the reply
  *	  EVICTED      the reply to GOSSIP of an evicted node: a signed freeze of this node
  *				   (src/pg/membership/membership.c), up to the end
  *	  ERROR        code and text; then an origin, if only its change log is concerned
@@ -72,7 +73,8 @@ typedef enum P2pMessageKind
 	P2P_MSG_PACKED = 20,
 	P2P_MSG_DELTA = 21,
 	P2P_MSG_TUNNEL = 22,
-	P2P_MSG_LOCKS = 23
+	P2P_MSG_LOCKS = 23,
+	P2P_MSG_FEEDS = 24
 } P2pMessageKind;
 
 /* The stage of its membership that a node reports in its state. ONLY APPEND. */

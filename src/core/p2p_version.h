@@ -53,6 +53,8 @@
 #define P2P_PROTOCOL_SHAPES 3
 /* From this version on, orphans are displaced, and nodes send exemptions of foreign keys. */
 #define P2P_PROTOCOL_EXEMPTIONS 3
+/* From this version on, members tell each other the state of feeds (p2p_feed_report.h). */
+#define P2P_PROTOCOL_FEED_REPORTS 3
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

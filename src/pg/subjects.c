@@ -17,7 +17,6 @@
 
 #include "compare/verify_progress.h"
 #include "exchange/refusals.h"
-#include "feeds/status.h"
 #include "leader/sessions.h"
 #include "membership/clones.h"
 #include "node/progress/acks.h"
@@ -28,6 +27,7 @@
 #include "node/progress/contacts.h"
 #include "node/subjects/copying.h"
 #include "node/status/events.h"
+#include "node/subjects/feed_state.h"
 #include "node/subjects/fences.h"
 #include "node/subjects/flow_state.h"
 #include "node/subjects/health_state.h"

@@ -15,6 +15,7 @@ my $SCHEMA = 'CREATE TABLE price (id int PRIMARY KEY); CREATE TABLE sale (id int
 sub home { return (env => { HOME => File::Spec->rel2abs(PostgreSQL::Test::Utils::tempdir()) }) }
 my $hq = feed_group([qw(a b)], $SCHEMA, options => { map { $_ => { home() } } qw(a b) });
 my $shop = feed_group(['s'], $SCHEMA, home());
+tls_enable($hq);
 
 sub dsn { return 'host=127.0.0.1 dbname=postgres port=' . ($hq->node($_[0]) // $shop->node($_[0]))->port }
 sub password_of { return $shop->sql($_[0], "SELECT replp2p.peer_password('$ROLE')") }
@@ -47,7 +48,7 @@ program_like([ @feed, '--peer-dsn', 'user=' . $hq->sql('a', 'SELECT current_user
 is(join(' ', traces($shop, 's'), traces($hq, 'a'), password_of('s')), '0||0|0 0||0|0 ', 'none of these has left anything');
 
 login_by('reject', qr/rejects/);
-program_like(\@feed, 2, qr/pg_hba.conf.*host  postgres  $ROLE  127.0.0.1\/32  scram-sha-256/s, 'it prints the line that the partner lacks');
+program_like(\@feed, 2, qr/pg_hba.conf.*hostssl  postgres  $ROLE  127.0.0.1\/32  scram-sha-256/s, 'it prints the line that the partner lacks');
 my $password = password_of('s');
 login_by('scram-sha-256', qr/no password/);
 program_like(\@feed, 0, qr/connects to partner "hq" by "host=127.0.0.1,127.0.0.1 /, 'a second run completes it, with all members');

@@ -753,6 +753,7 @@ read_message(const uint8_t *bytes, size_t length, void *context)
 			break; /* test_fetch.c */
 		case P2P_MSG_VOTE:
 		case P2P_MSG_LOCKS:
+		case P2P_MSG_FEEDS:
 		case P2P_MSG_PUSH:
 		case P2P_MSG_PACKED:
 		case P2P_MSG_DELTA:

@@ -42,7 +42,7 @@ my @cases = (
 		both('CREATE TABLE price (shop_id int, id int, cents int, cost int, PRIMARY KEY (shop_id, id))');
 		$hq->sql('a', 'INSERT INTO price VALUES (7, 1, 10, 1), (8, 1, 11, 1)');
 		$hq->ddl(q{SELECT replp2p.send_table('shop', 'price', '{"shop_id": 7}', '{shop_id, id, cents}')});
-		ok(feed_state($hq, 'a', 'elsewhere'), 'no round has run yet');
+		ok(feed_state($hq, 'a', 'starting'), 'no round has run yet');
 		$shop->ddl(q{SELECT replp2p.receive_table('hq', 'price')});
 		arrives($shop, 'price', '(7,1,10,)', 'the first comparison copies them');
 		$hq->sql('b', 'INSERT INTO price VALUES (7, 2, 20, 2), (9, 2, 21, 2); UPDATE price SET cents = 12 WHERE id = 1');

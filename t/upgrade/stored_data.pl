@@ -190,7 +190,7 @@ sub release_opens
 	system_or_bail('pg_dump', '--no-privileges', '-f', $dump, $g->node('a')->connstr('postgres'));
 	if ($has_feeds)
 	{
-		partners($g, 'shop', $led, 'hq');
+		partners($g, 'shop', $led, 'hq', '');    # without sslmode
 		flow($g, 'shop', $led, 'hq', 'parcel');
 		arrives($led, 'parcel', '(1,c)', 'the release has a feed');
 	}
@@ -211,6 +211,10 @@ sub release_opens
 	$led->sql(leader_await($led, $led->names), 'INSERT INTO sale DEFAULT VALUES');
 	ok($led->eventually($_, 'SELECT count(*) = 11 FROM sale'), "the leader's commits on $_") foreach $led->names;
 	arrives($led, 'parcel', '(1,c) (2,c)', 'the feed goes on') if $has_feeds;
+	foreach my $side ($has_feeds ? ($g, $led) : ())
+	{
+		ok($side->wait_until(sub { $side->findings(($side->names)[0], 'feeds') =~ /without TLS/ }), 'with a finding, since it lacks TLS');
+	}
 
 	$g->add_cluster('new');
 	$g->join('new', 'c');

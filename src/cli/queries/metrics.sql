@@ -74,7 +74,7 @@ WITH samples (subject, sample) AS (
 	('flow', 'delayed_transactions', 'counter', 'Transactions that flow control has delayed for the peer'),
 	('flow', 'delay_seconds', 'counter', 'Sum of their waits'),
 	('feed', 'tables', 'gauge', 'Number of tables whose feed is in this state'),
-	('feed', 'lag_seconds', 'gauge', 'Time since their last round on this node'),
+	('feed', 'lag_seconds', 'gauge', 'Time since their last round'),
 	('server', 'requests_served', 'counter', 'Requests of peers that this node has answered'),
 	('server', 'bytes_sent', 'counter', 'Size of the replies'),
 	('server', 'refused_strangers', 'counter', 'Requests of strangers'),

@@ -28,7 +28,7 @@ WITH reports AS (
 				/ ((seen ->> 'time')::numeric - (old ->> 'time')::numeric), 1) END)
 		FROM unnest('{written,applied}'::text[]) counter) r (rates)
 ), feeds AS (
-	-- the node that has run the latest round knows best, or else one that has tried
+	-- the other nodes learn of a round some seconds later, and those of release 0.2.0 never
 	SELECT DISTINCT ON (1, 2, 3) feed -> 'partner', feed -> 'direction', feed -> 'relation', feed
 	FROM jsonb_path_query($1, '$[*].feeds[*]') feed
 	ORDER BY 1, 2, 3, (feed ->> 'lag_seconds')::numeric, feed ->> 'error_message', feed ->> 'state' = 'elsewhere'

@@ -17,7 +17,7 @@
  * Which peer may send what. The backend checks this for every message, because membership changes:
  *
  *	  member		GOSSIP, PULL, PUSH, JOIN_CHECK, JOIN (again), COPY (only while it joins:
- *					transfer/serve.c), COMPARE, FETCH, VOTE, TUNNEL, LOCKS
+ *					transfer/serve.c), COMPARE, FETCH, VOTE, TUNNEL, LOCKS, FEEDS
  *	  left			GOSSIP, to learn when all members have its changes; LOCKS, which is ignored;
  *					JOIN_CHECK, JOIN
  *	  stranger		JOIN_CHECK, JOIN
@@ -64,6 +64,7 @@
 #include "compare/serve.h"
 #include "exchange/refusals.h"
 #include "exchange/watchdog.h"
+#include "gossip/feed_reports.h"
 #include "gossip/push.h"
 #include "gossip/serve.h"
 #include "join/admission/admission.h"
@@ -439,6 +440,9 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 			return answer_fetch(node, &r, reply);
 		case P2P_MSG_LOCKS:
 			return rp_lock_messages_receive(node, peer.slot, &r, reply);
+		case P2P_MSG_FEEDS:
+			rp_feed_reports_serve(node, reply);
+			return P2P_OK;
 		case P2P_MSG_VOTE:
 			return rp_serve_vote(node, &peer.origin, (P2pBlock) {plain, length}, reply);
 		case P2P_MSG_REJOIN:

@@ -22,6 +22,7 @@
 #include "feeds/answer.h"
 #include "feeds/changes.h"
 #include "feeds/read_rows.h"
+#include "feeds/row_limit.h"
 #include "feeds/status.h"
 #include "membership/majority.h"
 #include "node/progress/progress.h"
@@ -67,6 +68,16 @@ spend(Allowance *allowance, size_t bytes)
 	allowance->keys--;
 }
 
+/* Return whether the receiver's hash is that of the row of a leaf. 0 and NULL stand for no row. */
+static bool
+row_is_known(const Asked *asked, const RpLeaf *leaf, uint64 known)
+{
+	if (leaf == NULL || known == 0)
+		return leaf == NULL && known == 0;
+	return known == rp_feed_row_hash(asked->part.digest,
+									 rp_feed_row_encode(asked->changes.table, leaf, leaf->row));
+}
+
 /* Append the entry of a key, unless the receiver's row has the hash `known`, which may be NULL. */
 static void
 key_answer(Answering *answering, P2pFeedEntry entry, const uint64 *known, Allowance *allowance)
@@ -76,16 +87,12 @@ key_answer(Answering *answering, P2pFeedEntry entry, const uint64 *known, Allowa
 	RpFeedTable *table = asked->changes.table;
 	RpLeaf *leaf = rp_feed_row_find(table, entry.key);
 
-	entry.has_row = leaf != NULL;
-	if (entry.has_row)
-		entry.row = rp_feed_row_encode(table, leaf, leaf->row);
-	if (known != NULL &&
-		*known == (entry.has_row ? rp_feed_row_hash(asked->part.digest, entry.row) : 0))
+	if (known != NULL && row_is_known(asked, leaf, *known))
 		spend(allowance, 0);
 	else
 	{
+		spend(allowance, leaf != NULL ? rp_feed_entry_fill(table, leaf, &entry) : entry.key.length);
 		RP_WIRE_PUT(&asked->entries, p2p_put_feed_entry, &entry);
-		spend(allowance, entry.key.length + entry.row.length);
 	}
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(answering->row_memory);
@@ -156,15 +163,16 @@ row_add(RpFeedTable *table, RpLeaf *leaf, void *arg)
 	Answering *answering = arg;
 	Asked *asked = answering->asked;
 	P2pFeedEntry entry = {true, false, rp_feed_key_encode(table, leaf, leaf->row)};
+	size_t bytes = entry.key.length;
 
 	if (asked->ask.step == P2P_STEP_LIST)
 		RP_WIRE_PUT(&asked->listed, p2p_put_feed_key, &entry.key);
 	else if (!rp_changes_have(&asked->changes, entry.key))
 	{
-		entry.row = rp_feed_row_encode(table, leaf, leaf->row);
+		bytes = rp_feed_entry_fill(table, leaf, &entry);
 		RP_WIRE_PUT(&asked->entries, p2p_put_feed_entry, &entry);
 	}
-	spend(&answering->piece, entry.key.length + entry.row.length);
+	spend(&answering->piece, bytes);
 	return allows(&answering->piece);
 }
 

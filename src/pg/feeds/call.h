@@ -28,6 +28,11 @@ typedef struct RpFeedCall
 	int64 deadline_us;
 	P2pBlock message; /* that is not sent yet */
 	RpTransport transport;
+	/* about the open connection */
+	bool is_clear_text; /* although the dsn has not asked for that */
+	int calls;          /* that it has carried, while it is in clear text */
+	bool has_grown;     /* it has carried a large message */
+	int64 reserved;     /* bytes that libpq has allocated since the message was sent */
 } RpFeedCall;
 
 typedef enum RpCallResult
@@ -46,6 +51,8 @@ void rp_feed_call_begin(RpFeedCall *call, P2pBlock message);
  */
 RpCallResult rp_feed_call_continue(RpFeedCall *call, const char *dsn, bool is_ready,
 								   P2pBlock *reply, char **error);
+/* Return whether the caller should close an idle connection, so that the next call has a new one. */
+bool rp_feed_call_is_spent(const RpFeedCall *call);
 /* Return the socket events for which a call waits, or 0. */
 uint32 rp_feed_call_events(const RpFeedCall *call);
 /* Return the monotonic time at which a call must be continued, even without an event. */

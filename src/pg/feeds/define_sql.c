@@ -24,6 +24,7 @@
 #include "feeds/guard.h"
 #include "feeds/state.h"
 #include "feeds/state_tables.h"
+#include "feeds/tls.h"
 #include "link/dsn.h"
 #include "membership/setup.h"
 #include "membership/write_refusal.h"
@@ -122,13 +123,15 @@ role_check(const Defining *defining, const char *name, const char *role)
 	}
 }
 
-static void
-dsn_check(const char *dsn)
+/* Return the dsn to store. `former` is the partner of this name, or NULL. */
+static const char *
+dsn_check(const char *dsn, const RpPartner *former)
 {
 	RpDsnProbe probe;
 
 	rp_dsn_inspect(dsn, &probe);
 	rp_dsn_require("the partner's dsn", &probe);
+	return rp_tls_dsn_to_store(dsn, former != NULL ? former->dsn : NULL);
 }
 
 static void
@@ -158,7 +161,7 @@ rp_add_partner(PG_FUNCTION_ARGS)
 	if (role != NULL)
 		role_check(&defining, name, role);
 	else
-		dsn_check(dsn);
+		dsn = dsn_check(dsn, rp_partner_find(definitions, name));
 	if (definitions->node == NULL)
 	{
 		rp_feed_state_create();

@@ -10,14 +10,7 @@
 #include "nodes/pg_list.h"
 #include "utils/jsonb.h"
 
-#define RP_MAX_PARTNERS 256
-
-typedef enum RpDirection
-{
-	RP_SEND,
-	RP_RECEIVE,
-	RP_DIRECTIONS
-} RpDirection;
+#include "node/subjects/feed_state.h"
 
 /* "send" and "receive". */
 extern const char *const rp_direction_names[RP_DIRECTIONS];

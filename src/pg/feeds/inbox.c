@@ -7,7 +7,7 @@
  * group into one order.
  *
  * The backend copies the answer into a segment of dynamic shared memory, and names the segment in
- * the partner's entry (status.h). If the backend ends, the segment disappears.
+ * the partner's entry (node/subjects/feed_state.h). If the backend ends, the segment disappears.
  */
 #include "postgres.h"
 
@@ -75,6 +75,7 @@ rp_inbox_deliver(RpNode *node, const RpTicket *ticket, P2pBlock reply, P2pFeedMe
 	Delivery *delivery = dsm_segment_address(segment);
 	pid_t pid = ((volatile RpNode *) node)->workers[RP_WORKER_FEED].pid;
 
+	Assert(reply.length <= P2P_FEED_MAX_MESSAGE);
 	*delivery = (Delivery) {*ticket, reply.length};
 	memcpy(delivery->reply, reply.bytes, reply.length);
 	while (pid == 0 || !delivery_offer(node, ticket->end.partner_id, segment))
@@ -109,7 +110,7 @@ delivery_write(RpNode *node, Delivery *delivery)
 void
 rp_inbox_serve(RpNode *node)
 {
-	for (int i = 0; i < RP_MAX_PARTNERS; i++)
+	for (int i = 0; i < RP_PARTNER_ENTRIES; i++)
 	{
 		volatile dsm_handle *offered = &node->feeds->partners[i].delivery;
 		dsm_handle handle = *offered;

@@ -95,26 +95,28 @@ bytes_keep(RpLine *line, P2pBlock bytes)
 }
 
 static void
-request_keep(RpLine *line, const P2pFeedMessage *request)
+call_begin(RpLine *line, P2pFeedKind kind, P2pBlock kept)
 {
-	line->request = rp_wire_message_read(bytes_keep(line, rp_wire_message(request)));
+	line->sent = kind;
+	line->is_calling = true;
+	rp_feed_call_begin(&line->call, kept);
 }
 
 static void
-call_begin(RpLine *line, const P2pFeedMessage *message)
+message_call(RpLine *line, const P2pFeedMessage *message)
 {
-	line->sent = message->kind;
-	line->is_calling = true;
-	rp_feed_call_begin(&line->call, bytes_keep(line, rp_wire_message(message)));
+	call_begin(line, message->kind, bytes_keep(line, rp_wire_message(message)));
 }
 
+/* These three callbacks also copy their messages, because that can fail for lack of memory. */
 static void
 request_make(void *arg)
 {
 	LineWork *work = arg;
+	RpLine *line = work->line;
 
-	work->message = rp_feed_request(work->node, work->line->end.partner, work->line->budget,
-									&work->line->ticket);
+	work->message = rp_feed_request(work->node, line->end.partner, line->budget, &line->ticket);
+	work->message = rp_wire_message_read(bytes_keep(line, rp_wire_message(&work->message)));
 }
 
 static void
@@ -126,6 +128,7 @@ answer_make(void *arg)
 	line->request.budget = line->budget;
 	work->message =
 		rp_feed_answer(work->node, line->end.partner, &line->request, &line->last_answer);
+	work->bytes = bytes_keep(line, rp_wire_message(&work->message));
 }
 
 static void
@@ -138,6 +141,8 @@ reply_decode(void *arg)
 	work->message = rp_wire_message_read(work->bytes);
 	if (work->message.kind != expected && work->message.kind != P2P_FEED_REFUSAL)
 		rp_wire_refuse();
+	if (work->message.kind == P2P_FEED_REQUEST)
+		work->message = rp_wire_message_read(bytes_keep(work->line, work->bytes));
 }
 
 /* Get the request for the next round. */
@@ -148,11 +153,11 @@ request_get(RpNode *node, RpLine *line)
 	const ErrorData *error;
 
 	if (line->end.direction == RP_SEND)
-		call_begin(line, &(P2pFeedMessage) {P2P_FEED_OFFER});
+		message_call(line, &(P2pFeedMessage) {P2P_FEED_OFFER});
 	else if ((error = rp_feed_transaction(request_make, &work)) != NULL)
 		round_fail(node, line, error);
 	else if (work.message.kind == P2P_FEED_REQUEST)
-		request_keep(line, &work.message);
+		line->request = work.message;
 	else
 	{
 		rp_feed_status_refused(node, &line->end, &work.message, false);
@@ -167,14 +172,20 @@ round_begin(RpNode *node, RpLine *line)
 	const ErrorData *error;
 
 	line->began_us = rp_monotonic_us();
-	if (line->end.direction == RP_SEND && (error = rp_feed_transaction(answer_make, &work)) != NULL)
+	if (line->end.direction == RP_RECEIVE)
+		message_call(line, &work.message);
+	else if ((error = rp_feed_transaction(answer_make, &work)) != NULL)
 	{
 		rp_feed_status_error(node, &line->end, error);
 		work.message = rp_wire_refusal_for(error);
+		message_call(line, &work.message);
 	}
-	else if (work.message.kind == P2P_FEED_REFUSAL)
-		rp_feed_status_refused(node, &line->end, &work.message, false);
-	call_begin(line, &work.message);
+	else
+	{
+		if (work.message.kind == P2P_FEED_REFUSAL)
+			rp_feed_status_refused(node, &line->end, &work.message, false);
+		call_begin(line, work.message.kind, work.bytes);
+	}
 }
 
 static void
@@ -208,7 +219,7 @@ request_take(RpNode *node, RpLine *line, const P2pFeedMessage *request)
 	}
 	if (line->sent == P2P_FEED_ANSWER)
 		round_succeed(node, line);
-	request_keep(line, request);
+	line->request = *request;
 }
 
 static void
@@ -254,7 +265,16 @@ call_continue(RpNode *node, RpLine *line)
 	line->is_ready = false;
 	line->is_calling = result == RP_CALL_PENDING;
 	if (result == RP_CALL_REPLIED)
+	{
+		line->end.is_clear_text = line->call.is_clear_text;
 		reply_take(node, line, reply);
+	}
+	/* the partner takes an answer only in the session in which it has asked */
+	if (rp_feed_call_is_spent(&line->call))
+	{
+		rp_feed_call_close(&line->call);
+		line->request.kind = 0;
+	}
 	if (result == RP_CALL_PENDING || result == RP_CALL_REPLIED)
 		return;
 	if (result == RP_CALL_BROKEN)

@@ -10,6 +10,7 @@
  */
 #include "postgres.h"
 
+#include "access/detoast.h"
 #include "access/htup_details.h"
 #include "funcapi.h"
 #include "miscadmin.h"
@@ -19,6 +20,7 @@
 
 #include "feeds/answer.h"
 #include "feeds/inbox.h"
+#include "feeds/tls.h"
 #include "feeds/wire.h"
 #include "query/catalog.h"
 #include "server/compat_values.h"
@@ -32,9 +34,11 @@ typedef struct Serving
 {
 	RpNode *node;
 	const RpPartner *partner;
+	Datum argument; /* 0 for NULL */
 	P2pBlock bytes;
 	RpFeedEnd end;
 	P2pFeedMessage reply;
+	P2pBlock encoded; /* the reply */
 } Serving;
 
 static RpLastAnswer *last_answer = NULL;
@@ -110,13 +114,28 @@ answer_take(Serving *serving, const P2pFeedMessage *message)
 	return true;
 }
 
+/* The server has received the argument already. But it may be compressed, and is not copied yet. */
+static P2pBlock
+argument_read(Datum argument)
+{
+	const bytea *message;
+
+	if (argument == (Datum) 0)
+		return (P2pBlock) {NULL, 0};
+	rp_wire_length_check(toast_raw_datum_size(argument) - VARHDRSZ);
+	message = DatumGetByteaPP(argument);
+	return (P2pBlock) {(const uint8 *) VARDATA_ANY(message), VARSIZE_ANY_EXHDR(message)};
+}
+
 /* Callback of rp_attempt_if(). */
 static void
 message_serve(void *arg)
 {
 	Serving *serving = arg;
-	P2pFeedMessage message = rp_wire_message_read(serving->bytes);
+	P2pFeedMessage message;
 
+	serving->bytes = argument_read(serving->argument);
+	message = rp_wire_message_read(serving->bytes);
 	serving->end.direction = message.kind == P2P_FEED_REQUEST ? RP_SEND : RP_RECEIVE;
 	if (message.kind == P2P_FEED_REQUEST)
 		request_serve(serving, &message);
@@ -125,6 +144,7 @@ message_serve(void *arg)
 			rp_feed_request(serving->node, serving->partner->name,
 							message.kind == P2P_FEED_ANSWER ? message.budget : P2P_FEED_MIN_BUDGET,
 							&ticket);
+	serving->encoded = rp_wire_message(&serving->reply);
 }
 
 /* SQL: feed(INOUT message bytea). */
@@ -132,16 +152,14 @@ Datum
 rp_feed(PG_FUNCTION_ARGS)
 {
 	const RpPartner *partner = partner_of_session();
-	const bytea *message = PG_ARGISNULL(0) ? NULL : PG_GETARG_BYTEA_PP(0);
-	Serving serving = {rp_node_required(), partner, .end = rp_feed_end(partner, RP_RECEIVE)};
+	Serving serving = {rp_node_required(), partner, PG_ARGISNULL(0) ? (Datum) 0 : PG_GETARG_DATUM(0),
+					   .end = rp_feed_end(partner, RP_RECEIVE)};
 	int level = rp_settings_pin_level();
 	const ErrorData *error;
 	TupleDesc result;
 	P2pBlock reply;
 
-	if (message != NULL)
-		serving.bytes =
-			(P2pBlock) {(const uint8 *) VARDATA_ANY(message), VARSIZE_ANY_EXHDR(message)};
+	serving.end.is_clear_text = rp_tls_is_missed_by_client();
 	rp_setting_override("client_min_messages", "error");
 	rp_setting_override("exit_on_error", "off"); /* an ERROR would reach the partner as FATAL */
 	rp_setting_override("lock_timeout", RP_FEED_LOCK_TIMEOUT);
@@ -155,9 +173,10 @@ rp_feed(PG_FUNCTION_ARGS)
 	{
 		rp_feed_status_error(serving.node, &serving.end, error);
 		serving.reply = rp_wire_refusal_for(error);
+		serving.encoded = rp_wire_message(&serving.reply);
 	}
 	AtEOXact_GUC(false, level);
-	reply = rp_wire_message(&serving.reply);
+	reply = serving.encoded;
 	(void) get_call_result_type(fcinfo, NULL, &result);
 	PG_RETURN_DATUM(
 		HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(result),

@@ -1,13 +1,19 @@
 /*
  * status.c
- *	  The state of feeds in shared memory: how the last rounds on this node have ended.
+ *	  Notes how rounds have ended, and reads these notes (node/subjects/feed_state.h).
  *
- * No round depends on it. The view replp2p.feeds and health() show it.
+ * No round depends on them. The view replp2p.feeds and health() show them.
  */
 #include "postgres.h"
 
+#include "common/hashfn.h"
+#include "utils/syscache.h"
+
 #include "feeds/status.h"
 #include "feeds/wire.h"
+
+/* A receiver asks for a waiting key in one of five rounds (request.c). */
+#define LARGE_ROW_ROUNDS 20
 
 const char *
 rp_feed_stop_text(P2pFeedReason reason)
@@ -18,36 +24,37 @@ rp_feed_stop_text(P2pFeedReason reason)
 								   : NULL;
 }
 
-/* The entry of a dropped partner is the one that was used least recently. */
-RpPartnerStatus *
-rp_partner_status_enter(RpNode *node, int64 partner_id)
+void
+rp_partner_statuses_define(RpNode *node, const List *partners)
 {
-	RpPartnerStatus *entries = node->feeds->partners;
-	RpPartnerStatus *entry = entries;
+	const ListCell *cell;
 
-	Assert(LWLockHeldByMeInMode(&node->feeds->lock, LW_EXCLUSIVE));
-	for (int i = 0; i < RP_MAX_PARTNERS && entry->id != partner_id; i++)
+	LWLockAcquire(&node->feeds->lock, LW_EXCLUSIVE);
+	for (int i = 0; i < RP_PARTNER_ENTRIES; i++)
+		node->feeds->partners[i].is_defined = false;
+	/* first those that have an entry, so that no new one replaces them */
+	foreach(cell, partners)
 	{
-		if (entries[i].id == partner_id || entries[i].used_at < entry->used_at)
-			entry = &entries[i];
+		RpPartnerStatus *entry = rp_partner_status_find(node, ((RpPartner *) lfirst(cell))->id);
+
+		if (entry != NULL)
+			entry->is_defined = true;
 	}
-	if (entry->id != partner_id)
-		*entry = (RpPartnerStatus) {partner_id};
-	entry->used_at = GetCurrentTimestamp();
-	return entry;
+	rp_partner_status_enter(node, RP_FEED_NODE_ID)->is_defined = partners != NIL;
+	foreach(cell, partners)
+		rp_partner_status_enter(node, ((RpPartner *) lfirst(cell))->id)->is_defined = true;
+	LWLockRelease(&node->feeds->lock);
 }
 
 RpPartnerStatus
 rp_partner_status(RpNode *node, int64 partner_id)
 {
+	const RpPartnerStatus *entry;
 	RpPartnerStatus copy = {0};
 
 	LWLockAcquire(&node->feeds->lock, LW_SHARED);
-	for (int i = 0; i < RP_MAX_PARTNERS && copy.id == 0; i++)
-	{
-		if (node->feeds->partners[i].id == partner_id)
-			copy = node->feeds->partners[i];
-	}
+	if ((entry = rp_partner_status_find(node, partner_id)) != NULL)
+		copy = *entry;
 	LWLockRelease(&node->feeds->lock);
 	return copy;
 }
@@ -55,12 +62,16 @@ rp_partner_status(RpNode *node, int64 partner_id)
 TimestampTz
 rp_feed_condition_note(RpNode *node, int64 partner_id, RpFeedCondition condition, bool holds)
 {
-	TimestampTz *stored;
+	TimestampTz now = GetCurrentTimestamp();
+	RpPartnerStatus *entry;
 	TimestampTz since;
 
 	LWLockAcquire(&node->feeds->lock, LW_EXCLUSIVE);
-	stored = &rp_partner_status_enter(node, partner_id)->since[condition];
-	since = *stored = !holds ? 0 : *stored != 0 ? *stored : GetCurrentTimestamp();
+	entry = rp_partner_status_enter(node, partner_id);
+	since = !holds ? 0 : entry->since[condition] != 0 ? entry->since[condition] : now;
+	entry->since[condition] = since;
+	if (!holds)
+		entry->absent_at[condition] = now;
 	LWLockRelease(&node->feeds->lock);
 	return since;
 }
@@ -78,10 +89,14 @@ void
 rp_feed_status_done(RpNode *node, const RpFeedEnd *end)
 {
 	TimestampTz now = GetCurrentTimestamp();
-	RpFeedStatus done = {.done_at = now, .tried_at = now};
+	RpFeedStatus done = {.done_at = now, .tried_at = now, .is_clear_text = end->is_clear_text};
+	RpPartnerStatus *entry;
 
 	LWLockAcquire(&node->feeds->lock, LW_EXCLUSIVE);
-	rp_partner_status_enter(node, end->partner_id)->of[end->direction] = done;
+	entry = rp_partner_status_enter(node, end->partner_id);
+	entry->of[end->direction] = done;
+	if (end->direction == RP_SEND && entry->sent.large_rounds > 0)
+		entry->sent.large_rounds--;
 	LWLockRelease(&node->feeds->lock);
 }
 
@@ -101,6 +116,7 @@ problem_store(RpNode *node, const RpFeedEnd *end, P2pFeedReason reason, const ch
 	status->tried_at = GetCurrentTimestamp();
 	status->reason = reason;
 	status->quotes_rows = quotes_rows;
+	status->is_clear_text = end->is_clear_text;
 	rp_text_store(status->error, sizeof(status->error), text);
 	LWLockRelease(&node->feeds->lock);
 	return is_new && reason != P2P_FEED_ELSEWHERE;
@@ -151,14 +167,91 @@ rp_feed_status_refused(RpNode *node, const RpFeedEnd *end, const P2pFeedMessage 
 }
 
 void
-rp_feed_status_unasked(RpNode *node, const RpPartner *partner, const List *feeds)
+rp_feed_status_obstacle(RpNode *node, const char *obstacle)
 {
-	RpPartnerStatus *entry;
+	RpFeedEnd end = {.partner_id = RP_FEED_NODE_ID, .direction = RP_RECEIVE};
+
+	if (obstacle != NULL)
+		(void) problem_store(node, &end, P2P_FEED_ELSEWHERE, obstacle, false);
+	else
+		rp_feed_status_done(node, &end);
+}
+
+void
+rp_feed_status_large_row(RpNode *node, const RpPartner *partner, const RpFeed *feed)
+{
+	RpSentStatus *sent;
 
 	LWLockAcquire(&node->feeds->lock, LW_EXCLUSIVE);
-	entry = rp_partner_status_enter(node, partner->id);
-	for (int i = 0; i < RP_MAX_UNASKED; i++)
-		entry->unasked[i] =
-			i < list_length(feeds) ? ((RpFeed *) list_nth(feeds, i))->table : InvalidOid;
+	sent = &rp_partner_status_enter(node, partner->id)->sent;
+	sent->large_feed = feed->id;
+	sent->large_rounds = LARGE_ROW_ROUNDS;
+	LWLockRelease(&node->feeds->lock);
+}
+
+static int
+ids_compare(const void *a, const void *b)
+{
+	return (*(const int64 *) a > *(const int64 *) b) - (*(const int64 *) a < *(const int64 *) b);
+}
+
+/* The definitions that a process has cached can still have a table that was dropped. */
+RpSentTables
+rp_sent_tables(const RpPartner *partner)
+{
+	RpSentTables tables = {palloc_array(int64, list_length(partner->feeds[RP_SEND]) + 1)};
+	const ListCell *cell;
+
+	foreach(cell, partner->feeds[RP_SEND])
+	{
+		const RpFeed *feed = lfirst(cell);
+
+		if (!SearchSysCacheExists1(RELOID, ObjectIdGetDatum(feed->table)))
+			continue;
+		tables.ids[tables.count++] = feed->id;
+		tables.hash += murmurhash32((uint32) (feed->id >> 1));
+	}
+	qsort(tables.ids, tables.count, sizeof(int64), ids_compare);
+	tables.hash |= 1;
+	return tables;
+}
+
+/* Return the number of the bit of a feed, or -1. The last bit stands for all further feeds. */
+static int
+bit_of(const RpSentTables *tables, const RpFeed *feed)
+{
+	const int64 *found = bsearch(&feed->id, tables->ids, tables->count, sizeof(int64), ids_compare);
+
+	return found != NULL ? (int) Min(found - tables->ids, P2P_FEED_UNASKED_SIZE * 8 - 1) : -1;
+}
+
+bool
+rp_sent_table_is_unasked(const RpSentTables *tables, const RpSentStatus *sent, const RpFeed *feed)
+{
+	int bit = bit_of(tables, feed);
+
+	Assert(tables->hash == sent->tables);
+	return bit >= 0 && (sent->unasked[bit / 8] & 1 << bit % 8) != 0;
+}
+
+void
+rp_feed_status_unasked(RpNode *node, const RpPartner *partner, const List *feeds)
+{
+	RpSentTables tables = rp_sent_tables(partner);
+	uint8 unasked[P2P_FEED_UNASKED_SIZE] = {0};
+	RpSentStatus *sent;
+	const ListCell *cell;
+
+	foreach(cell, feeds)
+	{
+		int bit = bit_of(&tables, lfirst(cell));
+
+		if (bit >= 0)
+			unasked[bit / 8] |= 1 << bit % 8;
+	}
+	LWLockAcquire(&node->feeds->lock, LW_EXCLUSIVE);
+	sent = &rp_partner_status_enter(node, partner->id)->sent;
+	sent->tables = tables.hash;
+	memcpy(sent->unasked, unasked, sizeof(unasked));
 	LWLockRelease(&node->feeds->lock);
 }

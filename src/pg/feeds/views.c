@@ -3,9 +3,11 @@
  *	  The functions behind the views partners, feeds and waiting_rows.
  *
  * The definitions and the stored state are the same on all members. How the last round has ended is
- * known only where it ran: on the feed node, or for a partner that connects and receives, on the
- * member that it has asked. Such a partner can turn to another member without notice. So in a group
- * of several nodes, only the partner knows whether that feed is late.
+ * noted where it ran: on the feed node, or for a partner that connects and receives, on the member
+ * that it has asked. Gossip brings these notes to the others within seconds.
+ *
+ * A member of release 0.2.0 shares no notes. While there is one, each node judges only the rounds
+ * that it knows of, and shows the other feeds as "elsewhere".
  */
 #include "postgres.h"
 
@@ -19,6 +21,7 @@
 #include "feeds/status.h"
 #include "feeds/views.h"
 #include "node/progress/leadership.h"
+#include "node/status/protocol.h"
 #include "support/row_builder.h"
 #include "support/settings.h"
 #include "support/texts.h"
@@ -49,8 +52,10 @@ typedef struct FeedView
 	const RpPartner *partner;
 	RpPartnerStatus all;
 	RpFeedStatus status;
+	RpSentTables sent;
+	bool is_known;                /* this node learns of each round */
 	bool runs_here;
-	TimestampTz idle_since;       /* if it runs here: no round has been complete since then */
+	TimestampTz idle_since;       /* if it is known: no round has been complete since then */
 	const RpReceiverState *state; /* NULL for a sender, and if this node hides its tables */
 } FeedView;
 
@@ -106,6 +111,18 @@ is_only_member(RpNode *node)
 	return is_only;
 }
 
+/* Return why the feed node can run no round, or NULL. */
+static const char *
+obstacle_find(RpNode *node, const RpFeedDefinitions *definitions, bool is_here)
+{
+	RpFeedStatus reported;
+
+	if (is_here || rp_feed_node_name(node, definitions) == NULL)
+		return rp_feed_node_obstacle(node, definitions);
+	reported = rp_partner_status(node, RP_FEED_NODE_ID).of[RP_RECEIVE];
+	return reported.reason != P2P_FEED_FINE ? pstrdup(reported.error) : NULL;
+}
+
 static FeedView
 view_make(RpNode *node, const RpFeedDefinitions *definitions, const RpPartner *partner,
 		  RpDirection direction)
@@ -119,18 +136,24 @@ view_make(RpNode *node, const RpFeedDefinitions *definitions, const RpPartner *p
 		return view;
 	view.all = rp_partner_status(node, partner->id);
 	view.status = view.all.of[direction];
-	view.state = direction == RP_RECEIVE ? rp_feed_state_read(partner->id) : NULL;
-	chosen = rp_feed_node_name(node, definitions);
-	if (is_asked)
-		view.runs_here = is_only_member(node) ||
-						 view.status.tried_at > GetCurrentTimestamp() - rp_feed_late_after_us();
+	if (direction == RP_RECEIVE)
+		view.state = rp_feed_state_read(partner->id);
 	else
-		view.runs_here = chosen != NULL && strcmp(chosen, rp_member_name(node, RP_SELF)) == 0;
+		view.sent = rp_sent_tables(partner);
+	chosen = rp_feed_node_name(node, definitions);
+	view.runs_here =
+		!is_asked && chosen != NULL && strcmp(chosen, rp_member_name(node, RP_SELF)) == 0;
+	view.is_known =
+		view.runs_here || rp_protocol_group(node) >= P2P_PROTOCOL_FEED_REPORTS ||
+		(is_asked && (is_only_member(node) ||
+					  view.status.tried_at > GetCurrentTimestamp() - rp_feed_late_after_us()));
 	view.idle_since = rp_feed_condition_note(node, partner->id, (RpFeedCondition) direction,
-											 view.runs_here && partner->feeds[direction] != NIL);
-	view.idle_since = Max(view.idle_since, view.status.done_at);
-	if (view.runs_here && !is_asked &&
-		(obstacle = rp_feed_node_obstacle(node, definitions)) != NULL)
+											 view.is_known && partner->feeds[direction] != NIL);
+	/* a round before the start of this node counts, but not one before a time without feeds */
+	if (view.status.done_at != 0 && view.status.done_at > view.all.absent_at[direction])
+		view.idle_since = view.status.done_at;
+	if (view.is_known && !is_asked &&
+		(obstacle = obstacle_find(node, definitions, view.runs_here)) != NULL)
 	{
 		view.status.reason = P2P_FEED_ELSEWHERE;
 		view.status.quotes_rows = false;
@@ -139,15 +162,14 @@ view_make(RpNode *node, const RpFeedDefinitions *definitions, const RpPartner *p
 	return view;
 }
 
-static bool
-is_unasked(const FeedView *view, Oid table)
+/* Return the state of a sent table whose partner has regular rounds. */
+static RpFeedState
+sent_state_find(const FeedView *view, const RpFeed *feed)
 {
-	for (int i = 0; i < RP_MAX_UNASKED; i++)
-	{
-		if (view->all.unasked[i] == table)
-			return true;
-	}
-	return false;
+	if (view->status.done_at == 0 || view->sent.hash != view->all.sent.tables)
+		return RP_FEED_IS_STARTING;
+	return rp_sent_table_is_unasked(&view->sent, &view->all.sent, feed) ? RP_FEED_IS_NOT_RECEIVED
+																		: RP_FEED_IS_CURRENT;
 }
 
 static RpFeedState
@@ -156,23 +178,21 @@ state_find(const FeedView *view, const RpFeed *feed, const RpReceivedTable *tabl
 	const RpFeedStatus *status = &view->status;
 
 	if ((view->state != NULL && view->state->stopped != P2P_FEED_FINE) ||
-		(view->runs_here && rp_feed_stop_text(status->reason) != NULL))
+		(view->is_known && rp_feed_stop_text(status->reason) != NULL))
 		return RP_FEED_IS_STOPPED;
-	if (view->runs_here && status->reason != P2P_FEED_FINE)
+	if (view->is_known && status->reason != P2P_FEED_FINE)
 		return RP_FEED_IS_FAILING;
-	if (view->runs_here && GetCurrentTimestamp() - view->idle_since > rp_feed_late_after_us())
+	if (view->is_known && GetCurrentTimestamp() - view->idle_since > rp_feed_late_after_us())
 		return RP_FEED_IS_LATE;
 	if (table != NULL && table->phase == RP_PHASE_NOT_SENT)
 		return RP_FEED_IS_NOT_SENT;
 	if (table != NULL && rp_is_compared(table))
 		return RP_FEED_IS_COMPARING;
-	if (!view->runs_here)
+	if (!view->is_known)
 		return RP_FEED_IS_ELSEWHERE;
-	if (feed->direction == RP_SEND && is_unasked(view, feed->table))
-		return RP_FEED_IS_NOT_RECEIVED;
-	return status->done_at == 0 || (feed->direction == RP_RECEIVE && table == NULL)
-			   ? RP_FEED_IS_STARTING
-			   : RP_FEED_IS_CURRENT;
+	if (feed->direction == RP_SEND)
+		return sent_state_find(view, feed);
+	return status->done_at == 0 || table == NULL ? RP_FEED_IS_STARTING : RP_FEED_IS_CURRENT;
 }
 
 /* Return the columns that only the sender has. This takes no lock on the table. */
@@ -198,7 +218,7 @@ row_make(const FeedView *view, const RpFeed *feed)
 {
 	const char *name = get_rel_name(feed->table);
 	const RpReceivedTable *table = NULL;
-	RpFeedStatus status = view->runs_here ? view->status : (RpFeedStatus) {0};
+	RpFeedStatus status = view->is_known ? view->status : (RpFeedStatus) {0};
 	RpFeedRow *row;
 
 	if (name == NULL)
@@ -221,17 +241,40 @@ row_make(const FeedView *view, const RpFeed *feed)
 					 .done_at = status.done_at,
 					 .missing_columns = table != NULL ? columns_missing(feed->table, table) : NIL,
 					 .error = pstrdup(status.error),
-					 .failing_since = status.failing_since};
+					 .failing_since = status.failing_since,
+					 .runs_here = view->runs_here,
+					 .is_clear_text = status.is_clear_text,
+					 .has_large_row =
+						 view->all.sent.large_rounds > 0 && view->all.sent.large_feed == feed->id};
 	if (row->state == RP_FEED_IS_FAILING || row->state == RP_FEED_IS_LATE)
 		row->since = view->idle_since;
+	if (row->done_at == 0)
+		row->done_at = row->since;
 	return row;
+}
+
+/* Tell the rows with this state since when the partner has had any such row. */
+static void
+rows_date(RpNode *node, const RpPartner *partner, const List *rows, RpFeedState state,
+		  RpFeedCondition condition)
+{
+	bool holds = false;
+	TimestampTz since;
+	const ListCell *cell;
+
+	foreach(cell, rows)
+		holds |= ((RpFeedRow *) lfirst(cell))->state == state;
+	since = rp_feed_condition_note(node, partner->id, condition, holds);
+	foreach(cell, rows)
+	{
+		if (((RpFeedRow *) lfirst(cell))->state == state)
+			((RpFeedRow *) lfirst(cell))->since = since;
+	}
 }
 
 static List *
 partner_rows(RpNode *node, const RpFeedDefinitions *definitions, const RpPartner *partner)
 {
-	bool any_is_not_sent = false;
-	TimestampTz since = 0;
 	List *rows = NIL;
 	const ListCell *cell;
 
@@ -243,19 +286,14 @@ partner_rows(RpNode *node, const RpFeedDefinitions *definitions, const RpPartner
 		{
 			RpFeedRow *row = row_make(&view, lfirst(cell));
 
-			if (row == NULL)
-				continue;
-			rows = lappend(rows, row);
-			any_is_not_sent |= row->state == RP_FEED_IS_NOT_SENT;
+			if (row != NULL)
+				rows = lappend(rows, row);
 		}
 	}
-	if (node != NULL)
-		since = rp_feed_condition_note(node, partner->id, RP_TABLE_IS_NOT_SENT, any_is_not_sent);
-	foreach(cell, rows)
-	{
-		if (((RpFeedRow *) lfirst(cell))->state == RP_FEED_IS_NOT_SENT)
-			((RpFeedRow *) lfirst(cell))->since = since;
-	}
+	if (node == NULL)
+		return rows;
+	rows_date(node, partner, rows, RP_FEED_IS_NOT_SENT, RP_TABLE_IS_NOT_SENT);
+	rows_date(node, partner, rows, RP_FEED_IS_NOT_RECEIVED, RP_TABLE_IS_NOT_RECEIVED);
 	return rows;
 }
 

@@ -33,16 +33,19 @@ typedef struct RpFeedRow
 	const RpFeed *feed;
 	const char *table_name;
 	RpFeedState state;
-	TimestampTz since;     /* when it became failing, late or not sent; otherwise 0 */
-	TimestampTz done_at;   /* of the last round on this node; 0 = none */
+	TimestampTz since;     /* when it became failing, late, not sent or not received; else 0 */
+	TimestampTz done_at;   /* of the last round; if none is known, `since`, or 0 */
 	List *missing_columns; /* char * */
 	const char *error;     /* empty if there is none */
 	TimestampTz failing_since;
+	bool runs_here;     /* the rounds need the worker of this node */
+	bool is_clear_text; /* although no dsn has asked for that */
+	bool has_large_row; /* which is not sent */
 } RpFeedRow;
 
 /*
  * Return all feeds (RpFeedRow *), ordered by partner and direction. This also notes since when
- * rounds are expected on this node, so the health worker must call it regularly.
+ * rounds are expected, so the health worker must call it regularly.
  */
 List *rp_feed_rows(void);
 /* Return after how long a problem of a feed counts as lasting. */

@@ -99,6 +99,14 @@ rp_wire_continues(const P2pReader *r)
 	return p2p_reader_left(r) > 0;
 }
 
+void
+rp_wire_length_check(size_t length)
+{
+	if (length > P2P_FEED_MAX_MESSAGE)
+		ereport(ERROR, errcode(ERRCODE_PROTOCOL_VIOLATION), errmsg(RP_FEED_TOO_LARGE),
+				errhint("If the partner has release 0.2.0, update it."));
+}
+
 P2pFeedMessage
 rp_wire_message_read(P2pBlock bytes)
 {
@@ -121,6 +129,7 @@ rp_wire_message(const P2pFeedMessage *message)
 
 	initStringInfo(&bytes);
 	RP_WIRE_PUT(&bytes, p2p_put_feed_message, message);
+	rp_wire_length_check((size_t) bytes.len);
 	return rp_block_of(&bytes);
 }
 

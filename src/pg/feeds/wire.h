@@ -23,6 +23,9 @@
 #define RP_FEED_DEADLOCK_TIMEOUT "50ms"
 #define RP_FEED_LOCK_TIMEOUT "400ms"
 
+#define RP_FEED_TOO_LARGE \
+	"a message of a feed cannot have more than " CppAsString2(P2P_FEED_MAX_MESSAGE_MB) " MB"
+
 /* Append `value` to a StringInfo, with one of the functions p2p_put_*(). */
 #define RP_WIRE_PUT(out, put, value) \
 	do \
@@ -71,9 +74,11 @@ bool rp_wire_continues(const P2pReader *r);
 void rp_wire_check(const P2pReader *r);
 pg_noreturn void rp_wire_refuse(void);
 
+/* ERROR if a message of this length is too large. */
+void rp_wire_length_check(size_t length);
 /* Decode a message of a partner. ERROR if it is malformed. */
 P2pFeedMessage rp_wire_message_read(P2pBlock bytes);
-/* Encode a message, in CurrentMemoryContext. */
+/* Encode a message, in CurrentMemoryContext. ERROR if it is too large. */
 P2pBlock rp_wire_message(const P2pFeedMessage *message);
 P2pFeedMessage rp_wire_refusal(P2pFeedReason reason, const char *text);
 /* Return the refusal for an ERROR. Its text quotes no row, because a partner reads it. */

@@ -40,6 +40,7 @@ typedef struct FeedWorker
 	List *lines;    /* RpLine *, in TopMemoryContext */
 	bool has_lines; /* they are those of the definitions with `hash` */
 	uint64 hash;
+	uint64 defined_hash; /* of the definitions whose partners gossip knows */
 	int64 needed_us;  /* when there last was a partner; monotonic */
 	int64 planned_us; /* monotonic */
 } FeedWorker;
@@ -101,6 +102,18 @@ lines_adjust(FeedWorker *worker, const List *partners)
 	MemoryContextSwitchTo(old);
 }
 
+/* Return whether this node may run rounds. If it is the feed node, the others learn why not. */
+static bool
+rounds_may_run(RpNode *node, const RpFeedDefinitions *definitions)
+{
+	const char *obstacle = rp_feed_node_obstacle(node, definitions);
+	const char *chosen = rp_feed_node_name(node, definitions);
+
+	if (chosen != NULL && strcmp(chosen, rp_member_name(node, RP_SELF)) == 0)
+		rp_feed_status_obstacle(node, obstacle);
+	return obstacle == NULL;
+}
+
 /* Callback of rp_feed_transaction(). */
 static void
 plan_make(void *arg)
@@ -110,7 +123,10 @@ plan_make(void *arg)
 
 	if (OidIsValid(rp_table_of(RP_FEEDS_SCHEMA, "positions")))
 		worker->needed_us = rp_monotonic_us();
-	if (definitions->partners == NIL || rp_feed_node_obstacle(worker->node, definitions) != NULL)
+	if (worker->defined_hash != definitions->hash)
+		rp_partner_statuses_define(worker->node, definitions->partners);
+	worker->defined_hash = definitions->hash;
+	if (definitions->partners == NIL || !rounds_may_run(worker->node, definitions))
 	{
 		lines_adjust(worker, NIL);
 		worker->has_lines = false;

@@ -1,7 +1,7 @@
 /*
  * peer_state.h
  *	  What the gossip worker remembers of each peer. Shared by peers.c, replies.c, spread.c,
- *	  push.c and lock_routes.c.
+ *	  push.c, lock_routes.c and feed_reports.c.
  */
 #ifndef RP_GOSSIP_PEER_STATE_H
 #define RP_GOSSIP_PEER_STATE_H
@@ -43,6 +43,8 @@ typedef struct RpPeer
 	int64 hurried_us;    /* when a lock message last ended the backoff of the links */
 	int64 gossip_due_us; /* monotonic; PG_INT64_MAX = no full exchange is due */
 	int64 awaited_us;    /* when it was last asked to hurry with acknowledgements */
+	int64 feeds_asked_us; /* when the open FEEDS was sent; 0 = there is none */
+	int64 feeds_due_us;
 	int64 poll_due_us;
 	int64 full_us;          /* when it last had a backlog for this node */
 	int64 sending_us;       /* when the first of its consecutive full replies arrived */

@@ -14,7 +14,7 @@
  * There are links to every admitted member whose linkage allows them (link/linkage.h), unless
  * replp2p.unreachable_peers blocks it. They are closed when that changes. A spoke also keeps a
  * tunnel to each hub, for the links of that hub. replies.c handles what the peers answer. The
- * control link also carries PUSH (push.c) and LOCKS (lock_routes.c).
+ * control link also carries PUSH (push.c), LOCKS (lock_routes.c) and FEEDS (feed_reports.c).
  */
 #include "postgres.h"
 
@@ -24,6 +24,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "gossip/feed_reports.h"
 #include "gossip/flow.h"
 #include "gossip/link_errors.h"
 #include "gossip/link_status.h"
@@ -327,6 +328,8 @@ control_reply_handle(RpPeers *peers, int slot)
 
 	if (kind == P2P_MSG_LOCKS)
 		return rp_lock_reply_handle(peers, slot);
+	if (kind == P2P_MSG_FEEDS)
+		return rp_feed_reports_hear(peers, slot);
 	peer->is_asking = false;
 	return kind == P2P_MSG_PULL ? rp_push_reply_handle(peers, slot)
 								: rp_control_reply_handle(peers, slot);
@@ -362,7 +365,7 @@ control_link_continue(RpPeers *peers, int slot, bool ready)
 		return;
 	}
 	peer->is_asking = false;
-	peer->gossip_due_us = 0;
+	peer->gossip_due_us = peer->feeds_asked_us = 0;
 	rp_peer_events_reset(peers->node, &peer->events);
 }
 
@@ -470,6 +473,7 @@ rp_peers_send_due(RpPeers *peers, bool states_changed)
 			send_pull(peers, slot);
 	}
 	rp_push_send_due(peers);
+	rp_feed_reports_ask(peers);
 }
 
 /* Make GOSSIP due for the members that the failure detector chooses. */

@@ -15,7 +15,7 @@
 #include "node/progress/leadership.h"
 
 #define FIRST_CODE P2P_FOUND_FEED_STOPPED
-#define LAST_CODE P2P_FOUND_FEED_ROWS_WAIT
+#define LAST_CODE P2P_FOUND_FEED_LARGE_ROW
 
 /* For each code: the facts of the first partner, and in number1, how many partners have it. */
 typedef struct Troubles
@@ -43,11 +43,19 @@ trouble_add(Troubles *troubles, P2pFindingCode code, const RpPartner *partner, R
 static P2pFindingCode
 rounds_code(const RpHealthRun *run, const RpFeedRow *row)
 {
-	bool needs_worker = row->feed->direction == RP_RECEIVE || row->partner->dsn != NULL;
-
-	if (needs_worker && run->view->workers[RP_WORKER_FEED].pid == 0)
+	if (row->runs_here && run->view->workers[RP_WORKER_FEED].pid == 0)
 		return P2P_FOUND_FEED_NO_WORKER;
 	return row->state == RP_FEED_IS_FAILING ? P2P_FOUND_FEED_FAILS : P2P_FOUND_FEED_LATE;
+}
+
+static void
+unreceived_add(Troubles *troubles, const RpFeedRow *row)
+{
+	RpFacts *first = &troubles->facts[P2P_FOUND_FEED_NOT_RECEIVED - FIRST_CODE];
+
+	trouble_add(troubles, P2P_FOUND_FEED_NOT_RECEIVED, row->partner,
+				(RpFacts) {.b = row->table_name, .since = row->since});
+	first->number2 += first->number1 == 1;
 }
 
 static void
@@ -62,9 +70,16 @@ feed_check(const RpHealthRun *run, Troubles *troubles, const RpFeedRow *row)
 	else if (lasts && row->state == RP_FEED_IS_NOT_SENT)
 		trouble_add(troubles, P2P_FOUND_FEED_NOT_SENT, row->partner,
 					(RpFacts) {.b = row->table_name, .since = row->since});
+	else if (lasts && row->state == RP_FEED_IS_NOT_RECEIVED)
+		unreceived_add(troubles, row);
 	else if (lasts)
 		trouble_add(troubles, rounds_code(run, row), row->partner,
 					(RpFacts) {.since = row->since, .more = rp_because(row->error)});
+	if (row->is_clear_text)
+		trouble_add(troubles, P2P_FOUND_FEED_CLEAR_TEXT, row->partner, (RpFacts) {0});
+	if (row->has_large_row)
+		trouble_add(troubles, P2P_FOUND_FEED_LARGE_ROW, row->partner,
+					(RpFacts) {.b = row->table_name});
 	if (row->missing_columns != NIL)
 		trouble_add(troubles, P2P_FOUND_FEED_COLUMNS, row->partner,
 					(RpFacts) {.b = psprintf("%s.%s", row->table_name,

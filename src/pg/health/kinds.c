@@ -21,6 +21,8 @@
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 
+#include "p2p_feed.h"
+
 #include "compare/environment.h"
 #include "health/kinds.h"
 #include "membership/evict.h"
@@ -668,6 +670,21 @@ static const RpKind kinds[] = {
 		 "Start it, or let it join again. Or choose another one with replp2p.set_feed_node(), "
 		 "which begins when the former one has handed over, or is no member.",
 		 true},
+	[P2P_FOUND_FEED_CLEAR_TEXT] =
+		{"feeds", WARN, "the rows of the feeds with partner {a} travel without TLS" OF_PARTNERS,
+		 "Set ssl = on in the group that is connected to. Then call replp2p.add_partner() in the "
+		 "group that connects, with sslmode=require in the dsn. To accept clear text, write "
+		 "sslmode=disable instead; that group needs at least release 0.3.0."},
+	[P2P_FOUND_FEED_NOT_RECEIVED] =
+		{"feeds", WARN,
+		 "partner {a} does not receive tables that are sent to it: {2}, such as {b}" OF_PARTNERS,
+		 "Call replp2p.receive_table() in the partner's group, where the table needs the same "
+		 "schema and name. Or call replp2p.stop_table() here. replp2p.feeds lists the tables."},
+	[P2P_FOUND_FEED_LARGE_ROW] =
+		{"feeds", WARN, "table {b} has a row that is too large for partner {a}" OF_PARTNERS,
+		 "A row of a feed can have " CppAsString2(P2P_FEED_MAX_ROW_MB) " MB as text. "
+		 "replp2p.waiting_rows in the partner's group has its key. Make the row smaller, or leave "
+		 "out the column by the argument columns of replp2p.send_table()."},
 	[P2P_FOUND_LOCK_HELD_TWICE] =
 		{"locks", WARN,
 		 "the session with PID {1} has the advisory lock {b}, and so has PID {2} of node {a}",

@@ -220,7 +220,7 @@ typedef struct RpNode
 	struct RpLastId *last_id;                 /* sequences/next_id.h */
 	struct RpRefusals *refusals;              /* exchange/refusals.h */
 	struct RpAnchors *anchors;                /* anchors.h */
-	struct RpFeeds *feeds;                    /* feeds/status.h */
+	struct RpFeeds *feeds;                    /* node/subjects/feed_state.h */
 
 	/*
 	 * The fields above stay valid when the entry passes to another node, so a process may use them
