@@ -55,6 +55,8 @@
 #define P2P_PROTOCOL_EXEMPTIONS 3
 /* From this version on, the labels of feeds have only ids (pg/feeds/labels.c). */
 #define P2P_PROTOCOL_PRIVATE_FEEDS 3
+/* From this version on, members tell each other the state of feeds (p2p_feed_report.h). */
+#define P2P_PROTOCOL_FEED_REPORTS 3
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions
