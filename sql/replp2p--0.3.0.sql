@@ -3862,9 +3862,10 @@ LANGUAGE C AS 'MODULE_PATHNAME', 'rp_send_table';
 COMMENT ON FUNCTION replp2p.send_table(name, regclass, jsonb, text[]) IS
 'let a partner receive a table, or some of its rows and columns';
 
-CREATE FUNCTION replp2p.receive_table(partner name, relation regclass, filter jsonb DEFAULT NULL) RETURNS void
+CREATE FUNCTION replp2p.receive_table(partner name, relation regclass, filter jsonb DEFAULT NULL, columns text[] DEFAULT NULL,
+	deletes boolean DEFAULT true, replace boolean DEFAULT false) RETURNS void
 LANGUAGE C AS 'MODULE_PATHNAME', 'rp_receive_table';
-COMMENT ON FUNCTION replp2p.receive_table(name, regclass, jsonb) IS
+COMMENT ON FUNCTION replp2p.receive_table(name, regclass, jsonb, text[], boolean, boolean) IS
 'make a table, or some of its rows, a read-only copy of what a partner sends';
 
 CREATE FUNCTION replp2p.stop_table(partner name, relation regclass) RETURNS void
@@ -3915,11 +3916,11 @@ COMMENT ON COLUMN replp2p.feeds.partner IS 'Name of the partner.';
 COMMENT ON COLUMN replp2p.feeds.direction IS 'send or receive.';
 COMMENT ON COLUMN replp2p.feeds.relation IS 'The table.';
 COMMENT ON COLUMN replp2p.feeds.filter IS 'Which rows; null for all.';
-COMMENT ON COLUMN replp2p.feeds.columns IS 'Which columns are sent; null for all.';
-COMMENT ON COLUMN replp2p.feeds.state IS 'current, starting, comparing, not sent (by the partner), not received (by the partner), late, failing, stopped, or elsewhere (another member runs it).';
-COMMENT ON COLUMN replp2p.feeds.lag IS 'Time since the last round on this node.';
+COMMENT ON COLUMN replp2p.feeds.columns IS 'Which columns are sent or written; null for all.';
+COMMENT ON COLUMN replp2p.feeds.state IS 'current, starting, comparing, not sent (by the partner), not received (by the partner), late, failing, broken (by a schema change), stopped, or elsewhere (this node cannot tell, for example while a member runs release 0.2.0).';
+COMMENT ON COLUMN replp2p.feeds.lag IS 'Time since the last complete round on any member. If none is known, time since the rounds are missed.';
 COMMENT ON COLUMN replp2p.feeds.missing_columns IS 'Columns that the partner sends, and the table lacks.';
-COMMENT ON COLUMN replp2p.feeds.error_message IS 'Why the last round has failed.';
+COMMENT ON COLUMN replp2p.feeds.error_message IS 'Why the last round has failed, or the feed is broken.';
 COMMENT ON COLUMN replp2p.feeds.failing_since IS 'Since when the rounds fail.';
 
 CREATE FUNCTION replp2p.get_waiting_rows(OUT partner name, OUT relation regclass, OUT key jsonb, OUT reason text,

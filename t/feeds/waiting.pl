@@ -35,11 +35,9 @@ sub down_beside_own
 	down($table);
 	$shop->eventually('s', "SELECT count(*) FROM $table", $hq->sql('a', "SELECT count(*) FROM $table")) or die feeds_report($shop);
 	$shop->ddl("BEGIN; SELECT replp2p.stop_table('hq', '$table'); UPDATE $table SET $own_values; COMMIT");
-	$shop->ddl("SET client_min_messages = error; SELECT replp2p.receive_table('hq', '$table'" . replaces() . ')');
+	$shop->ddl("SELECT replp2p.receive_table('hq', '$table', replace => true)");
 	feed_state($shop, 's', 'current', "relation = '$table'::regclass");
 }
-
-sub replaces { return $shop->sql('s', q{SELECT ', replace => true' FROM pg_proc WHERE proname = 'receive_table' AND 'replace' = ANY (proargnames)}) }
 
 # The receiver's columns beside id; the text of v that does not fit; the reason; the correction. '5' always fits.
 my @UNFIT = (

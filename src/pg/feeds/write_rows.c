@@ -28,6 +28,8 @@
 #include "executor/executor.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
+#include "optimizer/optimizer.h"
+#include "rewrite/rewriteHandler.h"
 #include "utils/datum.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -70,6 +72,7 @@ typedef struct ColumnInput
 	FmgrInfo function;
 	Oid ioparam;
 	Oid role;
+	ExprState *reset; /* the default of a withdrawn column; NULL if it has none */
 } ColumnInput;
 
 /* An entry during one attempt of its round. */
@@ -132,7 +135,8 @@ leaf_map(const RpFeedTable *table, const RpLeaf *leaf)
 	{
 		for (int i = 0; i < table->ncolumns; i++)
 		{
-			if (strcmp(table->columns[i].name, described.columns[c].name) == 0)
+			if (leaf->attnums[i] > 0 &&
+				strcmp(table->columns[i].name, described.columns[c].name) == 0)
 			{
 				described.columns[n++] = described.columns[c];
 				break;
@@ -224,6 +228,20 @@ row_find(Writing *writing, Row *row, P2pBlock key)
 
 /* Also forgets what the input functions have cached. */
 static void
+reset_prepare(ColumnInput *input, Relation rel, const char *column)
+{
+	Node *value = build_column_default(rel, get_attnum(RelationGetRelid(rel), column));
+	RpOwner before;
+
+	if (value == NULL)
+		return;
+	input->role = rp_expression_role(value, rel->rd_rel->relowner);
+	rp_owner_begin(input->role, &before);
+	input->reset = ExecInitExpr(expression_planner((Expr *) value), NULL);
+	rp_owner_end(&before);
+}
+
+static void
 inputs_prepare(Writing *writing)
 {
 	const RpFeedTable *table = writing->table;
@@ -239,6 +257,9 @@ inputs_prepare(Writing *writing)
 		getTypeInputInfo(table->columns[i].type, &function, &input->ioparam);
 		fmgr_info_cxt(function, &input->function, writing->input_memory);
 		input->role = rp_input_role(table->columns[i].type, table->rel->rd_rel->relowner);
+		input->reset = NULL;
+		if (table->columns[i].is_withdrawn)
+			reset_prepare(input, table->rel, table->columns[i].name);
 	}
 }
 
@@ -273,9 +294,11 @@ values_parse(void *arg)
 			   : sent.bytes != NULL ? rp_wire_string(sent)
 									: NULL;
 		rp_owner_begin(input->role, &before);
-		writing->values[i] =
-			InputFunctionCall(&input->function, text, input->ioparam, column->typmod);
 		writing->nulls[i] = text == NULL;
+		writing->values[i] =
+			input->reset != NULL
+				? ExecEvalExpr(input->reset, CreateStandaloneExprContext(), &writing->nulls[i])
+				: InputFunctionCall(&input->function, text, input->ioparam, column->typmod);
 		rp_owner_end(&before);
 	}
 	writing->parsed = NULL;
@@ -722,7 +745,8 @@ rp_received_rows_write(RpRoundWrites *round, RpFeedTable *table, const List *ent
 	if (!table_is_fit(&writing, rows))
 		return;
 	inputs_prepare(&writing);
-	rows_visit(&writing, rows, row_remove);
+	if (!table->feed->keeps_rows)
+		rows_visit(&writing, rows, row_remove);
 	rows_visit(&writing, rows, row_update);
 	rows_visit(&writing, writing.inserts, row_insert);
 	deferred_judge(&writing);
