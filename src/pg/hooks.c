@@ -39,6 +39,7 @@
 #include "conflict/displaced_discard.h"
 #include "feeds/alterations.h"
 #include "feeds/definitions.h"
+#include "feeds/guard.h"
 #include "feeds/guard_trigger.h"
 #include "guard/delay.h"
 #include "guard/keyless.h"
@@ -557,6 +558,7 @@ subjects_xact_event(XactEvent event)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot PREPARE a transaction that has operated on temporary objects"));
 	rp_subscription_xact_event(event); /* it can wait for the publisher */
+	rp_feed_guard_xact_event(event);
 	/* early: before a commit, it can wait for other nodes, and removes rows */
 	rp_shell_xact_event(event);
 	rp_early_commands_xact_event(event);

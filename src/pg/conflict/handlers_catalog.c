@@ -52,7 +52,6 @@
 
 #include "access/table.h"
 #include "access/xact.h"
-#include "catalog/indexing.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
@@ -67,7 +66,6 @@
 #include "utils/memutils.h"
 #include "utils/regproc.h"
 #include "utils/rel.h"
-#include "utils/syscache.h"
 
 #include "p2p_buf.h"
 #include "p2p_stamp.h"
@@ -83,6 +81,7 @@
 #include "rights/command_role.h"
 #include "rights/owner.h"
 #include "server/compat_indexes.h"
+#include "server/replica_identity.h"
 #include "server/compat_values.h"
 #include "support/own_lock.h"
 #include "tables/replica_identity.h"
@@ -460,20 +459,6 @@ rp_handler_needs_old_rows(const RpHandlerRow *row)
 		   strcmp(row->setting, handler_names[RP_BY_COLUMN]) == 0;
 }
 
-/* No command can do this: REPLICA IDENTITY FULL would also remove the mark of the second key. */
-static void
-full_store(Oid relid)
-{
-	Relation catalog = table_open(RelationRelationId, RowExclusiveLock);
-	HeapTuple row = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(relid));
-
-	Assert(((Form_pg_class) GETSTRUCT(row))->relreplident == REPLICA_IDENTITY_INDEX);
-	((Form_pg_class) GETSTRUCT(row))->relreplident = REPLICA_IDENTITY_FULL;
-	CatalogTupleUpdate(catalog, &row->t_self, row);
-	table_close(catalog, RowExclusiveLock);
-	CommandCounterIncrement();
-}
-
 /* Set REPLICA IDENTITY FULL unless the table has it. Locks the table exclusively. */
 bool
 rp_replica_identity_set_full(Oid relid)
@@ -493,7 +478,7 @@ rp_replica_identity_set_full(Oid relid)
 		return false;
 	if (has_second_key)
 	{
-		full_store(relid);
+		rp_identity_store_full(relid);
 		return true;
 	}
 	if (!by_key)

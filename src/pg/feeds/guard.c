@@ -13,6 +13,7 @@
 #include "catalog/pg_class.h"
 #include "commands/trigger.h"
 #include "miscadmin.h"
+#include "replication/logicalworker.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
@@ -136,11 +137,14 @@ truncate_check(Oid table)
 
 /* A subscription takes that lock only for TRUNCATE, which passes no hook. */
 void
-rp_feed_subscription_check(void)
+rp_feed_guard_xact_event(XactEvent event)
 {
 	const ListCell *cell;
 
-	foreach(cell, rp_xact_locked_exclusively() ? rp_written_tables() : NIL)
+	if ((event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE) || !IsLogicalWorker() ||
+		!rp_xact_locked_exclusively())
+		return;
+	foreach(cell, rp_written_tables())
 	{
 		LOCKTAG tag;
 

@@ -245,6 +245,7 @@ static void
 inputs_prepare(Writing *writing)
 {
 	const RpFeedTable *table = writing->table;
+	MemoryContext old = MemoryContextSwitchTo(writing->input_memory);
 
 	MemoryContextReset(writing->input_memory);
 	for (int i = 0; i < table->ncolumns; i++)
@@ -255,12 +256,13 @@ inputs_prepare(Writing *writing)
 		if (table->columns[i].is_ignored)
 			continue;
 		getTypeInputInfo(table->columns[i].type, &function, &input->ioparam);
-		fmgr_info_cxt(function, &input->function, writing->input_memory);
+		fmgr_info(function, &input->function);
 		input->role = rp_input_role(table->columns[i].type, table->rel->rd_rel->relowner);
 		input->reset = NULL;
 		if (table->columns[i].is_withdrawn)
 			reset_prepare(input, table->rel, table->columns[i].name);
 	}
+	MemoryContextSwitchTo(old);
 }
 
 /* Callback of trial_run(): read the values of the row. */
@@ -677,12 +679,14 @@ deferred_judge(Writing *writing)
 
 /* Callback of rp_attempt_if(). Opening a table plans its expressions, which computes constants. */
 static void
-leaves_try(void *table)
+expressions_try(void *arg)
 {
+	Writing *writing = arg;
 	const ListCell *cell;
 
-	foreach(cell, ((RpFeedTable *) table)->leaves)
-		rp_relation_close(rp_relation_open(leaf_map(table, lfirst(cell))));
+	inputs_prepare(writing);
+	foreach(cell, writing->table->leaves)
+		rp_relation_close(rp_relation_open(leaf_map(writing->table, lfirst(cell))));
 }
 
 /* Return false if no row can be written, as with the default 1 / 0. All of them then wait. */
@@ -690,7 +694,7 @@ static bool
 table_is_fit(Writing *writing, const List *rows)
 {
 	const ErrorData *error = writing->round->is_careful
-								 ? rp_attempt_if(leaves_try, writing->table, rp_error_is_of_row)
+								 ? rp_attempt_if(expressions_try, writing, rp_error_is_of_row)
 								 : NULL;
 	const ListCell *cell;
 

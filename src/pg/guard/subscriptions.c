@@ -26,7 +26,6 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
-#include "feeds/guard.h"
 #include "guard/keyless.h"
 #include "guard/subscriptions.h"
 #include "guard/writes.h"
@@ -182,10 +181,8 @@ rp_subscription_xact_event(XactEvent event)
 						"Then run ALTER SUBSCRIPTION ... REFRESH PUBLICATION."));
 	if (feed.name != NULL && feed_is_from_member() && has_written(rp_table_is_replicated))
 		rp_subscription_refuse(feed.name);
-	if (feed.name == NULL)
-		return;
-	rp_keyless_subscription_check(feed.name);
-	rp_feed_subscription_check();
+	if (feed.name != NULL)
+		rp_keyless_subscription_check(feed.name);
 }
 
 /* Return whether a publication has a table that is replicated here. */

@@ -13,17 +13,21 @@
  *
  * Relies on: ExtractReplicaIdentity() and log_heap_update() in PostgreSQL's heapam.c read
  * relreplident from the entry for each row. A rebuild in PostgreSQL's relcache.c keeps the address
- * of an open entry.
+ * of an open entry. With FULL, the server ignores indisreplident, and pg_dump still writes it.
  *
  * If a server differs: other nodes cannot find the updated or deleted rows of a table without a
  * key.
  *
- * Test: "replica_identity" in t/server/private_state.pl.
+ * Test: "replica_identity" in t/server/private_state.pl, and t/feeds/handlers.pl.
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "catalog/indexing.h"
 #include "storage/ipc.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 
 #include "server/callbacks.h"
 #include "server/replica_identity.h"
@@ -100,4 +104,17 @@ rp_identity_overrides_remove(const RpIdentityOverride *last)
 			overrides->rel->rd_indexvalid = false;
 	}
 	overrides_renew(InvalidOid);
+}
+
+void
+rp_identity_store_full(Oid relid)
+{
+	Relation catalog = table_open(RelationRelationId, RowExclusiveLock);
+	HeapTuple row = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(relid));
+
+	Assert(((Form_pg_class) GETSTRUCT(row))->relreplident == REPLICA_IDENTITY_INDEX);
+	((Form_pg_class) GETSTRUCT(row))->relreplident = REPLICA_IDENTITY_FULL;
+	CatalogTupleUpdate(catalog, &row->t_self, row);
+	table_close(catalog, RowExclusiveLock);
+	CommandCounterIncrement();
 }

@@ -46,4 +46,10 @@ void rp_identity_overrides_remove(const RpIdentityOverride *last);
  */
 char rp_identity_replace(Relation rel, char identity);
 
+/*
+ * Change the catalog of a locked table from USING INDEX to FULL, and leave the index marked. No
+ * command can do that.
+ */
+void rp_identity_store_full(Oid relid);
+
 #endif /* RP_SERVER_REPLICA_IDENTITY_H */

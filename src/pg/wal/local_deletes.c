@@ -80,6 +80,7 @@
 #include "replication/origin.h"
 #include "tcop/utility.h"
 #include "utils/datum.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/relcache.h"
 
@@ -94,7 +95,6 @@
 #include "server/row_routing.h"
 #include "support/atomic_max.h"
 #include "support/own_lock.h"
-#include "tables/replica_identity.h"
 #include "wal/local_deletes.h"
 
 StaticAssertDecl(RP_DELETE_BUCKETS % 64 == 0, "RP_DELETE_EVERY is bit 0 of the last word");
@@ -287,15 +287,18 @@ key_compare(void *arg, TupleTableSlot *row)
 		row_moves(watch, row);
 }
 
-/* Add the columns of a second key (tables/replica_identity.c), numbered as in a plan. */
-static Bitmapset *
-marked_columns_add(Relation rel, Bitmapset *columns)
+/* Return whether a table may have a second key (tables/replica_identity.c). */
+static bool
+has_marked_index(Relation rel)
 {
-	const Bitmapset *key = rp_relation_has_second_key(rel) ? rp_relation_key(rel) : NULL;
+	const ListCell *cell;
 
-	for (int attno = -1; (attno = bms_next_member(key, attno)) >= 0;)
-		columns = bms_add_member(columns, attno - FirstLowInvalidHeapAttributeNumber);
-	return columns;
+	foreach(cell, RelationGetIndexList(rel))
+	{
+		if (get_index_isreplident(lfirst_oid(cell)))
+			return true;
+	}
+	return false;
 }
 
 /* Announce a table as soon as a statement changes the key or the partition of one of its rows. */
@@ -319,8 +322,9 @@ updates_watch(ResultRelInfo *target, EState *estate)
 	old = MemoryContextSwitchTo(estate->es_query_cxt);
 	key = RelationGetIndexAttrBitmap(rel, is_full ? INDEX_ATTR_BITMAP_PRIMARY_KEY
 												  : INDEX_ATTR_BITMAP_IDENTITY_KEY);
-	if (is_full)
-		key = marked_columns_add(rel, key);
+	/* the server has no bitmap for that key alone, so take those of all unique indexes */
+	if (is_full && has_marked_index(rel))
+		key = RelationGetIndexAttrBitmap(rel, INDEX_ATTR_BITMAP_KEY);
 	watch = palloc_object(KeyWatch);
 	*watch = (KeyWatch) {target, bms_union(key, rp_bound_columns(rel))};
 	MemoryContextSwitchTo(old);
