@@ -92,8 +92,9 @@ rp_feed_row_hash(const uint8 *digest, P2pBlock row)
 	return p2p_get_u64(&r) | 1;
 }
 
-char **
-rp_feed_tuple_decode(P2pBlock tuple, int n)
+/* Return the first n values of a tuple as texts of this database; NULL stands for an SQL NULL. */
+static char **
+tuple_decode(P2pBlock tuple, int n)
 {
 	char **texts = palloc_array(char *, n);
 	P2pReader r = rp_block_reader(tuple);
@@ -217,7 +218,7 @@ rp_feed_row_find(RpFeedTable *table, P2pBlock tuple)
 
 	if (!rp_wire_tuple_is_translatable(tuple, table->nkeys))
 		return NULL;
-	memcpy(sought.texts, rp_feed_tuple_decode(tuple, table->nkeys), table->nkeys * sizeof(char *));
+	memcpy(sought.texts, tuple_decode(tuple, table->nkeys), table->nkeys * sizeof(char *));
 	/* the other group can have a wider type, and no row here has such a key */
 	if (!rp_attempt(sought_parse, &sought))
 		return NULL;
@@ -312,7 +313,7 @@ leaf_walk(LeafWalk *walk, P2pBlock after)
 		walk->after[fixed] = columns[leaf->indexed[fixed]].one->values[0];
 	if (after.length == 0)
 		return range_walk(walk, fixed, false);
-	texts = rp_feed_tuple_decode(after, leaf->key.n);
+	texts = tuple_decode(after, leaf->key.n);
 	for (int k = fixed; k < leaf->key.n; k++)
 	{
 		if (texts[k] == NULL)

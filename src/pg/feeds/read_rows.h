@@ -17,8 +17,6 @@ P2pBlock rp_feed_key_encode(const RpFeedTable *table, const RpLeaf *leaf, TupleT
 P2pBlock rp_feed_row_encode(const RpFeedTable *table, const RpLeaf *leaf, TupleTableSlot *row);
 /* Return the hash of an encoded row, which is not 0. `digest` is that of the sender's table. */
 uint64 rp_feed_row_hash(const uint8 *digest, P2pBlock row);
-/* Return the first n values of a tuple as texts of this database; NULL stands for an SQL NULL. */
-char **rp_feed_tuple_decode(P2pBlock tuple, int n);
 
 /*
  * Look up the row whose key is at the start of `tuple`, in table->snapshot. Returns its leaf, with

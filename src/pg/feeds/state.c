@@ -22,7 +22,6 @@
 #include "utils/lsyscache.h"
 #include "utils/timestamp.h"
 
-#include "feeds/read_rows.h"
 #include "feeds/state.h"
 #include "feeds/state_tables.h"
 #include "query/catalog.h"

@@ -86,8 +86,8 @@ text_translate(void *text)
 	pfree(rp_wire_string(*(P2pBlock *) text));
 }
 
-bool
-rp_wire_is_translatable(P2pBlock text)
+static bool
+text_is_translatable(P2pBlock text)
 {
 	bool is_ascii = true;
 
@@ -111,7 +111,7 @@ rp_wire_tuple_is_translatable(P2pBlock tuple, int n)
 
 		p2p_get_feed_value(&r, &value);
 		rp_wire_check(&r);
-		is_translatable &= value.bytes == NULL || rp_wire_is_translatable(value);
+		is_translatable &= value.bytes == NULL || text_is_translatable(value);
 	}
 	return is_translatable;
 }
@@ -121,7 +121,7 @@ rp_wire_shown(P2pBlock text)
 {
 	StringInfo shown;
 
-	if (rp_wire_is_translatable(text))
+	if (text_is_translatable(text))
 		return rp_wire_string(text);
 	shown = makeStringInfo();
 	for (const uint8 *at = text.bytes; at < text.bytes + text.length; at += pg_utf_mblen(at))

@@ -67,10 +67,10 @@ void rp_digest_add(uint8 digest[P2P_FEED_DIGEST_SIZE], const void *bytes, size_t
 P2pBlock rp_wire_text(const char *text);
 /* The reverse, palloc'd. ERROR if the bytes are invalid, or have no equivalent here. */
 char *rp_wire_string(P2pBlock text);
-/* Return whether each character of a text has an equivalent here. ERROR if the bytes are invalid.
+/*
+ * Return whether each character in the first n values of a tuple has an equivalent here. ERROR if
+ * the tuple has fewer values, or invalid bytes.
  */
-bool rp_wire_is_translatable(P2pBlock text);
-/* The same for the first n values of a tuple. Also ERROR if it has fewer. */
 bool rp_wire_tuple_is_translatable(P2pBlock tuple, int n);
 /* Like rp_wire_string(), but a text that is not translatable gets escapes such as \u20AC. */
 char *rp_wire_shown(P2pBlock text);
