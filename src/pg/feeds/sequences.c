@@ -53,7 +53,7 @@ filled_columns(Oid table)
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(
 		"SELECT seqrelid, attrelid, attname"
-		" FROM (SELECT $1 UNION SELECT relid::oid FROM pg_partition_tree($1)) tree (relid)"
+		" FROM (SELECT $1::oid UNION SELECT relid FROM pg_partition_tree($1::oid)) tree (relid)"
 		" JOIN pg_attribute ON attrelid = relid JOIN pg_type t ON t.oid = atttypid, LATERAL ("
 		" SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass"
 		" AND refclassid = classid AND refobjid = attrelid AND refobjsubid = attnum"

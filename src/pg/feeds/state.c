@@ -375,7 +375,7 @@ rp_waiting_find_unusual(int64 partner_id, const RpFeedTable *table, const List *
 	if (!keys_args(partner_id, table, keys, args))
 		return NULL;
 	rp_feed_state_open(&catalog);
-	n = rp_catalog_run("SELECT at::integer - 1 FROM unnest($4) WITH ORDINALITY u (k, at),"
+	n = rp_catalog_run("SELECT at::integer - 1 FROM unnest($4::bytea[]) WITH ORDINALITY u (k, at),"
 					   " LATERAL (SELECT FROM " RP_FEEDS_SCHEMA ".waiting WHERE" OF_TABLE
 					   " AND key_hash = sha256(k) AND (reason ^@ 'unfit' OR" HAS_OWN_VALUES
 					   ") LIMIT 1) w",
