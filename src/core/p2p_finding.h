@@ -161,6 +161,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_FEED_NOT_RECEIVED = 192, /* b: table; 2: tables of that partner */
 	P2P_FOUND_FEED_LARGE_ROW = 193,    /* b: table */
 	P2P_FOUND_FEED_BROKEN = 194,    /* b: table */
+	P2P_FOUND_FEEDS_UNDEFINED = 195,
 
 	P2P_FOUND_LOST_ROWS = 237,           /* a: table; 1: entries of the conflict history */
 	P2P_FOUND_DOUBLED_ROWS = 238,        /* a: table; 1: updates */

@@ -144,6 +144,9 @@ my @cases = (
 		arrives($shop, 'claim', '(1,10,f)', 'an insert');
 		$hq->sql('a', 'UPDATE claim SET cents = 11');
 		arrives($shop, 'claim', '(1,11,f)', 'an update');
+		$hq->ddl('ALTER TABLE claim RENAME cents TO amount');
+		ok($shop->eventually('s', q{SELECT missing_columns FROM replp2p.feeds WHERE relation = 'claim'::regclass}, '{amount}'),
+			'a listed column that only the sender renames is reported');
 		like(receive_table(q{'claim'}), qr/which the call lacks/, 'a forgotten argument opens nothing');
 	},
 
@@ -181,6 +184,13 @@ my @cases = (
 		both('ALTER TABLE legacy RENAME n TO m; ALTER TABLE legacy RENAME id TO k');
 		$hq->sql('a', 'UPDATE legacy SET m = 3');
 		arrives($shop, 'legacy', '(1,3)', 'and follows renames from then on');
+	},
+
+	'Labels without their definitions, as from a dump without rows, are reported' => sub {
+		$shop->ddl(q{DELETE FROM replp2p_feeds.definitions; SECURITY LABEL FOR replp2p_partners ON TABLE replp2p_feeds.positions IS '["1"]'});
+		like($shop->findings('s', 'feeds'), qr/definitions of feeds are missing/, 'by health()');
+		$shop->ddl(q{SELECT replp2p.add_partner('hq', role => 'pg_monitor'), replp2p.drop_partner('hq')});
+		is($shop->sql('s', 'SELECT count(*) FROM pg_seclabel'), 0, 'its hint removes them');
 	});
 
 subtest($_->key => $_->value) foreach grep { index($_->key, $ENV{CASE} // '') >= 0 } pairs @cases;

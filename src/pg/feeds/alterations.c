@@ -27,6 +27,7 @@
 #include "support/pinned_settings.h"
 #include "support/texts.h"
 #include "tables/feed_label.h"
+#include "tables/replicated.h"
 
 #define REDEFINE_HINT \
 	"In one transaction, call replp2p.stop_table(), make the change, and define the feed again."
@@ -124,7 +125,7 @@ rp_feed_names_utility(RpUtilityCall *call)
 							   ? ((const RenameStmt *) statement)->relation
 							   : ((const AlterObjectSchemaStmt *) statement)->relation;
 	Oid table = rp_publish_is_on() && rp_labels_are_private() ? relation_of(name) : InvalidOid;
-	const char *former_name = OidIsValid(table) ? rp_relation_name(table) : NULL;
+	const char *former_name = OidIsValid(table) && rp_table_is_replicated(table) ? rp_relation_name(table) : NULL;
 
 	rp_utility_continue(call);
 	if (former_name == NULL)

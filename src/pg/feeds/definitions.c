@@ -279,8 +279,8 @@ text_hash(const char *text)
 	return hash_bytes_extended((const uint8 *) text, (int) strlen(text), 0);
 }
 
-static RpFeedDefinitions *
-partners_read(bool *is_incomplete)
+RpFeedDefinitions *
+rp_partners_read(void)
 {
 	RpFeedDefinitions *definitions = palloc0_object(RpFeedDefinitions);
 	Oid table = rp_table_of(RP_FEEDS_SCHEMA, "positions");
@@ -288,7 +288,7 @@ partners_read(bool *is_incomplete)
 		OidIsValid(table) ? rp_labels_read(RP_PARTNER_PROVIDER, table) : (RpLabels) {};
 	const RpLabeledTable *labeled = labels.tables != NIL ? linitial(labels.tables) : NULL;
 
-	*is_incomplete |= labels.is_incomplete;
+	definitions->is_incomplete = labels.is_incomplete;
 	definitions->has_public = labels.has_public;
 	if (labeled != NULL && labeled->definitions != NIL)
 	{
@@ -298,20 +298,13 @@ partners_read(bool *is_incomplete)
 	return definitions;
 }
 
-RpFeedDefinitions *
-rp_partners_read(void)
-{
-	return partners_read(&(bool) {false});
-}
-
 static void
 relation_changed(Oid relid)
 {
 	is_stale |= !OidIsValid(relid) || relid == signal_table || relid == partners_table;
 }
 
-/* Read all labels, in CurrentMemoryContext. Rows arrive without a signal, so lacking ones are
- * stale. */
+/* Read all labels, in CurrentMemoryContext. */
 static RpFeedDefinitions *
 definitions_read(void)
 {
@@ -321,9 +314,9 @@ definitions_read(void)
 
 	signal_table = rp_catalog_table("local_node");
 	partners_table = rp_table_of(RP_FEEDS_SCHEMA, "positions");
-	definitions = partners_read(&is_stale);
+	definitions = rp_partners_read();
 	labels = rp_labels_read(RP_FEED_PROVIDER, InvalidOid);
-	is_stale |= labels.is_incomplete;
+	definitions->is_incomplete |= labels.is_incomplete;
 	definitions->has_public |= labels.has_public;
 	definitions->feeds = feeds_parse(&labels);
 	foreach(cell, definitions->feeds)
@@ -354,6 +347,7 @@ rp_feed_definitions(void)
 	old = MemoryContextSwitchTo(
 		AllocSetContextCreate(TopTransactionContext, "replp2p feeds", ALLOCSET_SMALL_SIZES));
 	cached = definitions_read();
+	is_stale |= cached->is_incomplete; /* the rows of a restore arrive without a signal */
 	MemoryContextSetParent(MemoryContextSwitchTo(old), TopMemoryContext);
 	return cached;
 }

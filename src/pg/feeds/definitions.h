@@ -48,6 +48,7 @@ typedef struct RpFeedDefinitions
 	List *former_nodes; /* char * */
 	int64 handover;     /* counts the calls of set_feed_node() */
 	uint64 hash;        /* changes with each definition */
+	bool is_incomplete; /* a label names a definition that does not exist */
 	bool has_public;    /* some definitions are still in the form of release 0.2.0 */
 } RpFeedDefinitions;
 

@@ -193,22 +193,29 @@ state_find(const FeedView *view, const RpFeed *feed, const RpReceivedTable *tabl
 	return status->done_at == 0 || table == NULL ? RP_FEED_IS_STARTING : RP_FEED_IS_CURRENT;
 }
 
-/* Return the columns that only the sender has. This takes no lock on the table. */
+/*
+ * Return the columns that only the sender has. They do not matter if all that the receiver has
+ * listed arrive. This takes no lock on the table.
+ */
 static List *
 columns_missing(const RpFeed *feed, const RpReceivedTable *table)
 {
 	List *names = NIL;
+	int nlisted = 0;
 
 	for (P2pReader r = rp_block_reader(table->columns); rp_wire_continues(&r);)
 	{
 		P2pFeedColumn column;
+		char *name;
 
 		p2p_get_feed_column(&r, &column);
-		if (!column.is_key && !column.is_withdrawn && feed->columns == NIL &&
-			get_attnum(feed->table, rp_wire_string(column.name)) == InvalidAttrNumber)
-			names = lappend(names, rp_wire_string(column.name));
+		name = rp_wire_string(column.name);
+		nlisted += rp_texts_contain(feed->columns, name);
+		if (!column.is_key && !column.is_withdrawn &&
+			get_attnum(feed->table, name) == InvalidAttrNumber)
+			names = lappend(names, name);
 	}
-	return names;
+	return feed->columns != NIL && nlisted == list_length(feed->columns) ? NIL : names;
 }
 
 static void

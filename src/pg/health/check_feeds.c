@@ -125,7 +125,9 @@ rp_check_feeds(RpHealthRun *run)
 	bool needs_feed_node = false;
 	const ListCell *cell;
 
-	if (definitions->partners == NIL)
+	if (definitions->is_incomplete && rp_feed_readable_node() != NULL)
+		rp_found(run, P2P_FOUND_FEEDS_UNDEFINED, (RpFacts) {});
+	else if (definitions->partners == NIL)
 		run->fine = "the group has no partner";
 	else if (rp_feed_readable_node() == NULL)
 		run->fine = "this node takes no part in feeds now";

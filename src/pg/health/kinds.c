@@ -689,6 +689,11 @@ static const RpKind kinds[] = {
 		{"feeds", WARN,
 		 "the feed of table {b} with partner {a} no longer fits the schema" OF_PARTNERS "{more}",
 		 "See error_message in replp2p.feeds. Correct the table, or define its feed again.", true},
+	[P2P_FOUND_FEEDS_UNDEFINED] =
+		{"feeds", WARN, "the definitions of feeds are missing, so these do not run",
+		 "A dump without rows lacks them. Restore the rows of replp2p_feeds.definitions. Or call "
+		 "replp2p.add_partner(), and then define the feeds again or call replp2p.drop_partner().",
+		 true},
 	[P2P_FOUND_LOCK_HELD_TWICE] =
 		{"locks", WARN,
 		 "the session with PID {1} has the advisory lock {b}, and so has PID {2} of node {a}",
