@@ -39,7 +39,7 @@ $g->ddl(<<'SQL');
 SELECT replp2p.add_partner('evil', role => 'evil'), replp2p.add_partner('other', role => 'other');
 SELECT replp2p.send_table('evil', 'price', '{"shop": 7}', '{id, shop, cents}'), replp2p.send_table('evil', 'manual');
 SELECT replp2p.send_table('other', 'price'), replp2p.send_table('other', 'wage');
-SELECT replp2p.receive_table('evil', 'sale', '{"shop": 7}'), replp2p.receive_table('other', 'sale', '{"shop": 8}');
+SELECT replp2p.receive_table('evil', 'sale', '{"shop": 7}'), replp2p.receive_table('other', 'sale', '{"shop": 8}', replace => true);
 SQL
 
 sub login { return Replp2p::Psql->new('psql', '-d', $g->node('a')->connstr('postgres') . " user=$_[0]") }
