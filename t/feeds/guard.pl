@@ -13,10 +13,10 @@ my $hq = feed_group(['a']);
 my $shop = feed_group([qw(s t)]);
 partners($hq, 'shop', $shop, 'hq');
 
-sub both { $_->ddl($_[0]) foreach $hq, $shop }
-sub down { flow($hq, 'shop', $shop, 'hq', @_) }
-sub error_of { return eval { $shop->sql($_[1] // 's', $_[0]); 'no error' } // $@ }
-sub refused { like(error_of(@_), qr/received from partner "hq".*HINT/s, $_[0] =~ s/\n.*//sr) }
+sub both { my ($sql) = @_; return map { $_->ddl($sql) } $hq, $shop }
+sub down { my @arguments = @_; return flow($hq, 'shop', $shop, 'hq', @arguments) }
+sub error_of { my ($sql, $name) = @_; return eval { $shop->sql($name // 's', $sql); 'no error' } // $@ }
+sub refused { my ($sql, $name) = @_; return like(error_of($sql, $name), qr/received from partner "hq".*HINT/s, $sql) }
 
 my @cases = (
 	'A client cannot switch the guard off' => sub {
@@ -83,7 +83,14 @@ my @cases = (
 	},
 
 	'Sequences continue above the rows of a feed that ends' => sub {
-		my sub inserts { is(error_of("INSERT INTO $_[0] (region) SELECT 'own' FROM generate_series(1, 3)", $_), 'no error', "$_[1]: on $_") foreach qw(s t) }
+		my sub inserts
+		{
+			my ($table, $what) = @_;
+
+			is(error_of("INSERT INTO $table (region) SELECT 'own' FROM generate_series(1, 3)", $_), 'no error', "$what: on $_") foreach qw(s t);
+			return;
+		}
+
 		my sub receive
 		{
 			my ($table, $id, $ids, $filter) = @_;
@@ -92,6 +99,7 @@ my @cases = (
 			$shop->ddl("CREATE TABLE $table (id $id PRIMARY KEY, region text)");
 			down($table, undef, $filter);
 			$shop->eventually($_, "SELECT count(*) FROM $table", $hq->sql('a', "SELECT count(*) FROM $table")) or die foreach qw(s t);
+			return;
 		}
 
 		receive('first_ids', 'serial', 'generate_series(1, 50)');

@@ -25,15 +25,19 @@ sub for_all { my ($sql) = @_; return join '', map { "$sql;\n" =~ s/\{t\}/$_/gr }
 
 sub rules_set
 {
-	$hq->ddl("SET client_min_messages = error; SELECT replp2p.set_conflict_handler('$_[0]', 'by_column'), replp2p.set_column_merge('$_[0]', 'visits', 'counter')");
+	my ($table) = @_;
+
+	return $hq->ddl("SET client_min_messages = error;
+		SELECT replp2p.set_conflict_handler('$table', 'by_column'), replp2p.set_column_merge('$table', 'visits', 'counter')");
 }
 
 # Run the commands with which send_table() refuses the filter.
 sub hint_follow
 {
-	my $refusal = eval { $hq->sql('a', qq{SELECT replp2p.send_table('shop', '$_[0]', '{"shop": 7}')}) } // $@;
+	my ($table) = @_;
+	my $refusal = eval { $hq->sql('a', qq{SELECT replp2p.send_table('shop', '$table', '{"shop": 7}')}) } // $@;
 
-	$hq->ddl($refusal =~ /HINT:.* run: ([^'\n]*)/);
+	return $hq->ddl($refusal =~ /HINT:.* run: ([^'\n]*)/);
 }
 
 my $KEYS = q{SELECT string_agg(concat_ws(' ', identity, relreplident, warning), ', ' ORDER BY relname)

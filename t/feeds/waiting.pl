@@ -13,16 +13,16 @@ my $hq = feed_group(['a']);
 my $shop = feed_group(['s']);
 partners($hq, 'shop', $shop, 'hq');
 
-sub down { flow($hq, 'shop', $shop, 'hq', @_) }
+sub down { my @arguments = @_; return flow($hq, 'shop', $shop, 'hq', @arguments) }
 
 # Test that the waiting rows of a table, each as its id and its reason, come to match a pattern.
 sub waits
 {
 	my ($g, $table, $pattern, $what) = @_;
 
-	ok($g->eventually(($g->names)[0], qq{SELECT coalesce(string_agg(concat(key ->> 'id', ' ', reason), ', ' ORDER BY key), 'none') ~ '^$pattern'
+	return ok($g->eventually(($g->names)[0], qq{SELECT coalesce(string_agg(concat(key ->> 'id', ' ', reason), ', ' ORDER BY key), 'none') ~ '^$pattern'
 		FROM replp2p.waiting_rows WHERE relation = '$table'::regclass}), $what)
-	  or diag feeds_report($g);
+	  || diag feeds_report($g);
 }
 
 # Let a table flow to a shop that has rows with own values. Return when the rows are current.
@@ -36,7 +36,7 @@ sub down_beside_own
 	$shop->eventually('s', "SELECT count(*) FROM $table", $hq->sql('a', "SELECT count(*) FROM $table")) or die feeds_report($shop);
 	$shop->ddl("BEGIN; SELECT replp2p.stop_table('hq', '$table'); UPDATE $table SET $own_values; COMMIT");
 	$shop->ddl("SELECT replp2p.receive_table('hq', '$table', replace => true)");
-	feed_state($shop, 's', 'current', "relation = '$table'::regclass");
+	return feed_state($shop, 's', 'current', "relation = '$table'::regclass");
 }
 
 # The receiver's columns beside id; the text of v that does not fit; the reason; the correction. '5' always fits.
