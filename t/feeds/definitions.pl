@@ -23,9 +23,11 @@ sub broken
 	my ($g, $table, $pattern, $what) = @_;
 	my $name = ($g->names)[-1];
 	my $said = $g->sql($name, "SELECT error_message FROM replp2p.feeds WHERE state = 'broken' AND relation = '$table'::regclass");
-	my $found = $g->sql($name, 'SELECT h::text FROM replp2p.health() h') =~ /the feed of table \W*$table\b/;
+	my $is_found = sub { $g->sql($name, q{SELECT detail FROM replp2p.health() WHERE check_name = 'feeds'}) =~ /the feed of table "$table"/ };
 
-	return ok(defined $pattern ? $said =~ $pattern && $found : $said eq '' && !$found, $what) || diag("the view says: $said");
+	# health() also has the findings of the other member, which follow later
+	return ok(defined $pattern ? $said =~ $pattern && $is_found->() : $said eq '' && $g->wait_until(sub { !$is_found->() }), $what)
+	  || diag("the view says: $said");
 }
 
 my @cases = (

@@ -8,7 +8,6 @@
  */
 #include "postgres.h"
 
-#include "miscadmin.h"
 #include "utils/guc.h"
 
 #include "feeds/feed_node.h"
@@ -18,6 +17,7 @@
 #include "feeds/state_tables.h"
 #include "node/status/protocol.h"
 #include "query/catalog.h"
+#include "rights/command_role.h"
 #include "schema/turn/lock.h"
 #include "support/monotonic.h"
 #include "support/pinned_settings.h"
@@ -58,8 +58,7 @@ worker_migrate(void *node)
 {
 	const RpFeedDefinitions *definitions = rp_feed_definitions();
 	int level;
-	Oid user;
-	int context;
+	RpOwner before;
 
 	if (!definitions->has_public || definitions->partners == NIL ||
 		rp_protocol_group(node) < P2P_PROTOCOL_PRIVATE_FEEDS ||
@@ -69,11 +68,10 @@ worker_migrate(void *node)
 	rp_setting_override("replp2p.ddl_lock_timeout", TURN_TIMEOUT);
 	rp_schema_lock(node, RP_SCHEMA_ALL);
 	rp_feed_state_owners_check();
-	GetUserIdAndSecContext(&user, &context);
-	SetUserIdAndSecContext(rp_table_owner(rp_table_of(RP_FEEDS_SCHEMA, "positions")), context);
+	rp_role_begin(rp_table_owner(rp_table_of(RP_FEEDS_SCHEMA, "positions")), true, &before);
 	rp_feed_state_migrate(node);
 	definitions_store_again();
-	SetUserIdAndSecContext(user, context);
+	rp_owner_end(&before);
 	AtEOXact_GUC(false, level);
 }
 
