@@ -121,7 +121,8 @@ sslmode_choose(Session *node, Session *via)
 	return sslmode_insists(of_peers) ? of_peers : "require";
 }
 
-/* Exit if the dsn needs TLS, and the partner lacks it. Another address can be a proxy that has it. */
+/* Exit if the dsn needs TLS, and the partner lacks it. Another address can be a proxy that has it.
+ */
 static void
 tls_check(Session *node, Session *via, const char *dsn)
 {

@@ -12,7 +12,7 @@ use Replp2p::Leader;
 
 my @UNASKED = map { "unasked_$_" } 1 .. 20;
 my $SCHEMA = join ';', map { "CREATE TABLE $_ (id int PRIMARY KEY)" } qw(price sale stock), @UNASKED;
-my $hq = feed_group([qw(a b c d)], $SCHEMA, hubs => { d => 'b,c' }, conf => "replp2p.feed_interval = 250ms\n");
+my $hq = feed_group([qw(a b c d)], $SCHEMA, hubs => { d => 'b,c' }, conf => "${LEADER_CONF}replp2p.feed_interval = 250ms\n");
 my ($shop, $depot) = map { feed_group([$_], $SCHEMA, conf => "replp2p.feed_interval = 250ms\n") } qw(s p);
 my $FLOWING = q{relation::text !~ 'unasked'};
 
@@ -54,6 +54,12 @@ $hq->ddl(join ';', map { "SELECT replp2p.send_table('depot', '$_')" } @UNASKED);
 
 rounds_go_on([ $hq->names ], 'each member shows that all feeds are current') or die "no member knows the rounds of another one\n";
 all_show([ $hq->names ], 'not received', "NOT $FLOWING", 'and all tables that a partner does not receive');
+
+my $worker = $hq->suspend('a', 'feed');
+$hq->ddl(q{SELECT replp2p.set_feed_node('c')});
+all_show([ $hq->names ], 'failing', q{direction = 'receive' AND error_message ~ 'handed over'}, 'and why the feed node runs no rounds');
+kill 'CONT', $worker;
+rounds_go_on([ $hq->names ], 'and the rounds of the next feed node');
 
 leader_set($hq, 'b');
 leader_await($hq, 'b');

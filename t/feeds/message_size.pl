@@ -49,6 +49,18 @@ reply_is_refused('D' . pack('NnN', 1000 * $MB, 1, 1000 * $MB - 10), 'x' x $MB, $
 reply_is_refused('D' . pack('NnN', 129 * $MB, 1, 129 * $MB - 10), 'x' x $MB, $TOO_LARGE, 'a reply of 129 MB');
 reply_is_refused('E' . pack('N', 1000 * $MB) . 'M', 'x' x $MB, $TOO_LARGE, 'an error of 1000 MB');
 reply_is_refused('', message('D', pack('nN', 1, $MB) . 'x' x $MB), qr/has failed: .*not one row/, 'a reply of many rows');
+
+SKIP:
+{
+	my $worker = $shop->pid('s', 'feed');
+	my ($size_kb) = slurp_file("/proc/$worker/status") =~ /^VmSize:\s*(\d+)/m;
+
+	skip 'prlimit is missing', 7 if system('prlimit', '--pid', $worker, '--as=' . (1024 * $size_kb + 64 * $MB) . ':') != 0;
+	reply_is_refused('D' . pack('NnN', $_ * $MB, 1, $_ * $MB - 10), 'x' x $MB, qr/has failed: .*memory/, "with little memory, a reply of $_ MB")
+	  foreach 1000, 120;
+	is($shop->pid('s', 'feed'), $worker, 'the worker goes on');
+	system_or_bail('prlimit', '--pid', $worker, '--as=unlimited:');
+}
 $shop->ddl(q{SELECT replp2p.drop_partner('mock')});
 
 partners($hq, 'shop', $shop, 'hq');

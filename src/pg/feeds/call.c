@@ -8,10 +8,10 @@
  * a timeout, which each arriving byte renews. But nothing tells a frozen member from one that works
  * on a large table, so the timeout doubles until a reply arrives in time.
  *
- * A reply that is too large must be refused before it is read. libpq has no limit, and does not tell
- * the length that the server announces. With TLS, nor does the socket. But libpq enlarges its buffer
- * to that length as soon as it has the header, by doubling it. So the growth of the heap shows the
- * length, while the new memory is still untouched.
+ * A reply that is too large must be refused before it is read. libpq has no limit, and does not
+ * tell the length that the server announces. With TLS, nor does the socket. But libpq enlarges its
+ * buffer to that length as soon as it has the header, by doubling it. So the growth of the heap
+ * shows the length, while the new memory is still untouched.
  */
 #include "postgres.h"
 
@@ -158,7 +158,8 @@ result_take(RpTransport *transport)
 	*callback = (MemoryContextCallback) {result_free, result};
 	MemoryContextRegisterResetCallback(CurrentMemoryContext, callback);
 	transport->result = NULL;
-	return (P2pBlock) {(const uint8 *) PQgetvalue(result, 0, 0), (size_t) PQgetlength(result, 0, 0)};
+	return (P2pBlock) {(const uint8 *) PQgetvalue(result, 0, 0),
+					   (size_t) PQgetlength(result, 0, 0)};
 }
 
 static const char *

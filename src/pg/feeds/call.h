@@ -51,7 +51,8 @@ void rp_feed_call_begin(RpFeedCall *call, P2pBlock message);
  */
 RpCallResult rp_feed_call_continue(RpFeedCall *call, const char *dsn, bool is_ready,
 								   P2pBlock *reply, char **error);
-/* Return whether the caller should close an idle connection, so that the next call has a new one. */
+/* Return whether the caller should close an idle connection, so that the next call has a new one.
+ */
 bool rp_feed_call_is_spent(const RpFeedCall *call);
 /* Return the socket events for which a call waits, or 0. */
 uint32 rp_feed_call_events(const RpFeedCall *call);

@@ -152,7 +152,8 @@ Datum
 rp_feed(PG_FUNCTION_ARGS)
 {
 	const RpPartner *partner = partner_of_session();
-	Serving serving = {rp_node_required(), partner, PG_ARGISNULL(0) ? (Datum) 0 : PG_GETARG_DATUM(0),
+	Serving serving = {rp_node_required(), partner,
+					   PG_ARGISNULL(0) ? (Datum) 0 : PG_GETARG_DATUM(0),
 					   .end = rp_feed_end(partner, RP_RECEIVE)};
 	int level = rp_settings_pin_level();
 	const ErrorData *error;

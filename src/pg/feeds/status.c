@@ -68,6 +68,7 @@ rp_feed_condition_note(RpNode *node, int64 partner_id, RpFeedCondition condition
 
 	LWLockAcquire(&node->feeds->lock, LW_EXCLUSIVE);
 	entry = rp_partner_status_enter(node, partner_id);
+	entry->is_defined = true; /* in case that the worker cannot start */
 	since = !holds ? 0 : entry->since[condition] != 0 ? entry->since[condition] : now;
 	entry->since[condition] = since;
 	if (!holds)

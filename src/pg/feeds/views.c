@@ -53,7 +53,7 @@ typedef struct FeedView
 	RpPartnerStatus all;
 	RpFeedStatus status;
 	RpSentTables sent;
-	bool is_known;                /* this node learns of each round */
+	bool is_known; /* this node learns of each round */
 	bool runs_here;
 	TimestampTz idle_since;       /* if it is known: no round has been complete since then */
 	const RpReceiverState *state; /* NULL for a sender, and if this node hides its tables */

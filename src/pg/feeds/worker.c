@@ -41,8 +41,8 @@ typedef struct FeedWorker
 	bool has_lines; /* they are those of the definitions with `hash` */
 	uint64 hash;
 	uint64 defined_hash; /* of the definitions whose partners gossip knows */
-	int64 needed_us;  /* when there last was a partner; monotonic */
-	int64 planned_us; /* monotonic */
+	int64 needed_us;     /* when there last was a partner; monotonic */
+	int64 planned_us;    /* monotonic */
 } FeedWorker;
 
 void

@@ -41,7 +41,8 @@ rp_feed_reports_ask(RpPeers *peers)
 		RpPeer *peer = &peers->peers[slot];
 
 		if (!peer->linked || !peer->heard || !rp_link_is_open(peer->control) ||
-			peer->control->session.protocol < P2P_PROTOCOL_FEED_REPORTS || peer->feeds_asked_us != 0)
+			peer->control->session.protocol < P2P_PROTOCOL_FEED_REPORTS ||
+			peer->feeds_asked_us != 0)
 			continue;
 		if (now_us < peer->feeds_due_us)
 		{
@@ -163,8 +164,8 @@ rest_us(const RpPeers *peers, int length)
 	if (length == 1 && rp_node_is_relay(peers->node))
 		return MAX_REST_US;
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS; slot++)
-		rest += peers->peers[slot].heard ? Max(REST_PER_PEER_US, (int64) length * REST_PER_BYTE_US)
-										 : 0;
+		rest +=
+			peers->peers[slot].heard ? Max(REST_PER_PEER_US, (int64) length * REST_PER_BYTE_US) : 0;
 	return Min(Max(rest, MIN_REST_US), MAX_REST_US);
 }
 

@@ -34,15 +34,15 @@ typedef struct RpPeer
 	char dsn[P2P_DSN_SIZE];
 	RpLink *control;
 	RpLink *poll;
-	bool is_hub;         /* of this node, which is a spoke */
-	RpTunnel *tunnel;    /* to a hub; else NULL */
-	pid_t tunnel_pid;    /* of a spoke: RpContact.tunnel_pid, as last seen */
-	bool heard;          /* the control link has had a valid answer */
-	bool is_asking;      /* a GOSSIP or PUSH is open. LOCKS does not wait for its reply */
-	int64 asked_us;      /* when that was sent */
-	int64 hurried_us;    /* when a lock message last ended the backoff of the links */
-	int64 gossip_due_us; /* monotonic; PG_INT64_MAX = no full exchange is due */
-	int64 awaited_us;    /* when it was last asked to hurry with acknowledgements */
+	bool is_hub;          /* of this node, which is a spoke */
+	RpTunnel *tunnel;     /* to a hub; else NULL */
+	pid_t tunnel_pid;     /* of a spoke: RpContact.tunnel_pid, as last seen */
+	bool heard;           /* the control link has had a valid answer */
+	bool is_asking;       /* a GOSSIP or PUSH is open. LOCKS does not wait for its reply */
+	int64 asked_us;       /* when that was sent */
+	int64 hurried_us;     /* when a lock message last ended the backoff of the links */
+	int64 gossip_due_us;  /* monotonic; PG_INT64_MAX = no full exchange is due */
+	int64 awaited_us;     /* when it was last asked to hurry with acknowledgements */
 	int64 feeds_asked_us; /* when the open FEEDS was sent; 0 = there is none */
 	int64 feeds_due_us;
 	int64 poll_due_us;

@@ -682,9 +682,12 @@ static const RpKind kinds[] = {
 		 "schema and name. Or call replp2p.stop_table() here. replp2p.feeds lists the tables."},
 	[P2P_FOUND_FEED_LARGE_ROW] =
 		{"feeds", WARN, "table {b} has a row that is too large for partner {a}" OF_PARTNERS,
-		 "A row of a feed can have " CppAsString2(P2P_FEED_MAX_ROW_MB) " MB as text. "
-		 "replp2p.waiting_rows in the partner's group has its key. Make the row smaller, or leave "
-		 "out the column by the argument columns of replp2p.send_table()."},
+		 "A row of a feed can have " CppAsString2(
+			 P2P_FEED_MAX_ROW_MB) " MB as text. "
+								  "replp2p.waiting_rows in the partner's group has its key. Make "
+								  "the row smaller, or leave "
+								  "out the column by the argument columns of "
+								  "replp2p.send_table()."},
 	[P2P_FOUND_LOCK_HELD_TWICE] =
 		{"locks", WARN,
 		 "the session with PID {1} has the advisory lock {b}, and so has PID {2} of node {a}",

@@ -65,7 +65,7 @@ typedef struct RpPartnerStatus
 {
 	int64 id; /* of the RpPartner; 0 = free */
 	TimestampTz used_at;
-	bool is_defined; /* the feed worker has seen the partner in the definitions */
+	bool is_defined; /* the partner was in the definitions at the last look */
 	RpFeedStatus of[RP_DIRECTIONS];
 	RpSentStatus sent;
 	/* The other fields concern only this node. */
