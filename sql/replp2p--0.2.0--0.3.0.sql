@@ -520,7 +520,7 @@ CREATE OR REPLACE VIEW replp2p.conflicts AS
 						 (SELECT node_name FROM replp2p.member_names WHERE slot = h.remote_slot) AS remote_origin) r;
 COMMENT ON COLUMN replp2p.conflicts.is_loss IS 'Whether a write has lost. If not, the row has both, or one has overwritten the other as on one server.';
 COMMENT ON COLUMN replp2p.conflicts.resolution IS 'apply_remote or keep_local (that version won), merged, partly_lost (merged, but a statement has lost), displaced, or error_winner_stands (a custom function failed or a merged row was invalid, and the latest version won).';
-COMMENT ON COLUMN replp2p.feeds.state IS 'current, starting, comparing, not sent (by the partner), not received (by the partner), late, failing, stopped, or elsewhere (this node cannot tell, for example while a member runs release 0.2.0).';
+COMMENT ON COLUMN replp2p.feeds.state IS 'current, starting, comparing, not sent (by the partner), not received (by the partner), late, failing, broken (by a schema change), stopped, or elsewhere (this node cannot tell, for example while a member runs release 0.2.0).';
 COMMENT ON COLUMN replp2p.feeds.lag IS 'Time since the last complete round on any member. If none is known, time since the rounds are missed.';
 
 COMMENT ON VIEW replp2p.conflicts IS
@@ -785,6 +785,25 @@ GRANT EXECUTE ON FUNCTION
 	replp2p.discard_displaced(regclass, jsonb)
 	TO PUBLIC;
 GRANT SELECT ON replp2p.lost_work, replp2p.lost_work_history TO PUBLIC;
+
+COMMENT ON COLUMN replp2p.feeds.columns IS 'Which columns are sent or written; null for all.';
+COMMENT ON COLUMN replp2p.feeds.error_message IS 'Why the last round has failed, or the feed is broken.';
+
+DROP FUNCTION replp2p.receive_table(name, regclass, jsonb);
+CREATE FUNCTION replp2p.receive_table(partner name, relation regclass, filter jsonb DEFAULT NULL, columns text[] DEFAULT NULL,
+	deletes boolean DEFAULT true, replace boolean DEFAULT false) RETURNS void
+LANGUAGE C AS 'MODULE_PATHNAME', 'rp_receive_table';
+COMMENT ON FUNCTION replp2p.receive_table(name, regclass, jsonb, text[], boolean, boolean) IS
+'make a table, or some of its rows, a read-only copy of what a partner sends';
+
+DO $$
+BEGIN
+	EXECUTE format('REVOKE ALL ON FUNCTION replp2p.receive_table FROM %s',
+				   (SELECT concat_ws(', ', 'PUBLIC', string_agg(DISTINCT quote_ident(rolname), ', '))
+					FROM pg_default_acl, aclexplode(defaclacl) a JOIN pg_roles r ON r.oid = a.grantee
+					WHERE rolname <> current_user));
+END
+$$;
 
 -- Open sessions have plans that call the server's functions. A change of a schema discards all plans.
 UPDATE pg_catalog.pg_namespace SET nspname = nspname WHERE nspname = 'replp2p';

@@ -214,6 +214,7 @@ sub release_opens
 	foreach my $side ($has_feeds ? ($g, $led) : ())
 	{
 		ok($side->wait_until(sub { $side->findings(($side->names)[0], 'feeds') =~ /without TLS/ }), 'with a finding, since it lacks TLS');
+		ok($side->eventually(($side->names)[-1], q{SELECT bool_and(label !~ 'name|partner') FROM pg_seclabel}), 'its labels show no definition');
 	}
 
 	$g->add_cluster('new');
