@@ -17,31 +17,50 @@ my $hq = feed_group(['a'], $SCHEMA);
 my $shop = feed_group(['s'], $SCHEMA);
 my $IDS = '(SELECT id FROM doc)';
 
-sub message { return $_[0] . pack('N', 4 + length $_[1]) . $_[1] }
-sub peak_mb { return (slurp_file("/proc/$_[0]/status") =~ /^VmHWM:\s*(\d+)/m)[0] / 1024 }
+sub message
+{
+	my ($type, $body) = @_;
+
+	return $type . pack('N', 4 + length $body) . $body;
+}
+
+# Return a size of memory of the shop's feed worker, in MB.
+sub worker_mb
+{
+	my ($field) = @_;
+
+	return (slurp_file('/proc/' . $shop->pid('s', 'feed') . '/status') =~ /^$field:\s*(\d+)/m)[0] >> 10;
+}
 
 # Let the shop connect to a mock, which answers the call with `start`, and then repeats `filling` up to 300 MB.
-sub reply_is_refused
+# Return what the server has logged until the round has failed.
+sub mock_replies
 {
-	my ($start, $filling, $pattern, $what) = @_;
+	my ($start, $filling) = @_;
 	my $listener = IO::Socket::INET->new(Listen => 5, LocalAddr => '127.0.0.1', Timeout => $PostgreSQL::Test::Utils::timeout_default) or die $@;
 	my $dsn = 'host=127.0.0.1 dbname=x user=x sslmode=disable port=' . $listener->sockport;
 	my $log_size = -s $shop->node('s')->logfile;
 	local $SIG{PIPE} = 'IGNORE';
 
 	$shop->ddl("SELECT replp2p.add_partner('mock', dsn => '$dsn'), replp2p.refresh_feed('mock'), replp2p.receive_table('mock', 'price')");
-	my $worker = $shop->pid('s', 'feed');
 	my $client = $listener->accept or die "accept: $!";
 	close $listener;
 	sysread $client, my $bytes, 10000;
 	print $client message('R', pack('N', 0)), message('Z', 'I');
 	sysread $client, $bytes, 10000;
 	print $client message('1', ''), message('2', ''), message('T', pack('nZ*NnNnNn', 1, 'message', 0, 0, 17, -1, -1, 1)), $start;
-	for (my $sent = 0; $sent < 300 * $MB && print $client $filling; $sent += length $filling) { }
-	close $client;
-	ok($shop->wait_until(sub { slurp_file($shop->node('s')->logfile, $log_size) =~ /has failed/ }), "$what fails");
-	like(slurp_file($shop->node('s')->logfile, $log_size), $pattern, 'with a reason');
-	cmp_ok(peak_mb($worker), '<', 100, 'and takes no memory');
+	foreach (1 .. ($filling ? 300 : 0)) { print $client $filling or last }
+	$shop->wait_until(sub { slurp_file($shop->node('s')->logfile, $log_size) =~ /has failed/ });
+	return slurp_file($shop->node('s')->logfile, $log_size);
+}
+
+sub reply_is_refused
+{
+	my ($start, $filling, $pattern, $what) = @_;
+
+	like(mock_replies($start, $filling), $pattern, "$what is refused");
+	cmp_ok(worker_mb('VmHWM'), '<', 100, 'and takes no memory');
+	return;
 }
 
 my $TOO_LARGE = qr/has failed: .*more than 128 MB/;
@@ -53,17 +72,19 @@ reply_is_refused('', message('D', pack('nN', 1, $MB) . 'x' x $MB), qr/has failed
 SKIP:
 {
 	my $worker = $shop->pid('s', 'feed');
-	my ($size_kb) = slurp_file("/proc/$worker/status") =~ /^VmSize:\s*(\d+)/m;
 
-	skip 'prlimit is missing', 7 if system('prlimit', '--pid', $worker, '--as=' . (1024 * $size_kb + 64 * $MB) . ':') != 0;
+	skip 'prlimit is missing', 5 if system('prlimit', '--pid', $worker, '--as=' . (worker_mb('VmSize') + 64) * $MB . ':') != 0;
 	reply_is_refused('D' . pack('NnN', $_ * $MB, 1, $_ * $MB - 10), 'x' x $MB, qr/has failed: .*memory/, "with little memory, a reply of $_ MB")
 	  foreach 1000, 120;
 	is($shop->pid('s', 'feed'), $worker, 'the worker goes on');
 	system_or_bail('prlimit', '--pid', $worker, '--as=unlimited:');
 }
+like(mock_replies(message('D', pack('nN', 1, 127 * $MB) . 'x' x (127 * $MB)) . message('C', "CALL\0") . message('Z', 'I')),
+	qr/has failed: .*no common version/, 'a reply of 127 MB is read');
 $shop->ddl(q{SELECT replp2p.drop_partner('mock')});
 
-partners($hq, 'shop', $shop, 'hq');
+tls_enable($hq);
+partners($hq, 'shop', $shop, 'hq', ' sslmode=require');
 flow($hq, 'shop', $shop, 'hq', $_) foreach qw(doc price);
 
 my $reply = $hq->sql('a', q{SET ROLE shop; CALL replp2p.feed(convert_to(repeat(repeat('x', 1024), 128 * 1024) || 'x', 'SQL_ASCII'))});

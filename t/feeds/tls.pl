@@ -19,10 +19,10 @@ my $FINDING = q{SELECT count(*) FROM replp2p.health() WHERE check_name = 'feeds'
 # Call add_partner(), and return the dsn that it has stored, or its error.
 sub stored
 {
-	my ($dsn, $name) = ($_[0], $_[1] // 'hq');
+	my ($dsn) = @_;
 
-	eval { $shop->sql('s', "SELECT replp2p.add_partner('$name', dsn => \$\$$dsn\$\$)"); 1 } or return $@;
-	return $shop->sql('s', "SELECT dsn FROM replp2p.partners WHERE partner = '$name'");
+	eval { $shop->sql('s', "SELECT replp2p.add_partner('hq', dsn => \$\$$dsn\$\$)"); 1 } or return $@;
+	return $shop->sql('s', "SELECT dsn FROM replp2p.partners WHERE partner = 'hq'");
 }
 
 # Give the partner a dsn as release 0.2.0 has stored it.
@@ -32,6 +32,7 @@ sub dsn_of_0_2_0
 	my $label = qq({"handover": "0", "node": "s", "former_nodes": [], "partners": [{"id": "45", "name": "hq", "dsn": "$dsn"}]});
 
 	$shop->ddl("SECURITY LABEL FOR replp2p_partners ON TABLE replp2p_feeds.positions IS '$label'");
+	return;
 }
 
 my @feed = ('feed', 'hq', '--name', 'shop', '-d', Replp2p::dsn($shop->node('s'), undef, 'postgres'),
