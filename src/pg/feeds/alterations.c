@@ -28,6 +28,7 @@
 #include "support/texts.h"
 #include "tables/feed_label.h"
 #include "tables/replicated.h"
+#include "tables/tables.h"
 
 #define REDEFINE_HINT \
 	"In one transaction, call replp2p.stop_table(), make the change, and define the feed again."
