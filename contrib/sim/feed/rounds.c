@@ -5,8 +5,9 @@
  * usage: feed_rounds [plants]
  *
  * The sender has up to three members, and two tables with a unique column. Members write, truncate,
- * change filters, trim their logs, join, are lost or restored, and make void commits. The receiver
- * alters its tables, and references their rows. Answers are lost, late and doubled.
+ * repair, change filters, trim their logs, join, are lost or restored, and make void commits. The
+ *receiver alters its tables, sometimes so that they do not fit, and references their rows. Answers
+ *are lost, late and doubled. The last member has no sums, like one of release 0.2.0.
  *
  *	  - Apart from waiting keys and comparisons, the receiver shows the snapshot of one answer.
  *	  - No row or key leaves that the filter of this snapshot does not cover.
@@ -53,7 +54,8 @@
 	X(continues_after_changes) X(continues_other_request) X(quiet_while_busy) X(takes_late_answer) \
 	X(changes_not_stored) X(no_repeat) X(new_filter_continues) X(no_finishing) X(all_are_checked) \
 	X(duplicate_forgotten) X(removes_referenced) X(held_not_waiting) X(own_change_ignored) \
-	X(tie_by_list)
+	X(tie_by_list) X(sum_is_believed) X(sum_ends_early) X(list_ends_walk) X(old_list_is_believed) \
+	X(repair_unannounced) X(declined_continues)
 /* clang-format on */
 #define PLANT_NUMBER(name) PLANT_##name,
 #define PLANT_NAME(name) #name,
@@ -71,6 +73,7 @@ typedef enum Kind
 {
 	WRITE, /* the value 0 deletes */
 	TRUNCATE,
+	REPAIR, /* a write whose log entry does not name its key */
 	DEFINE, /* the value is the filter; 0: the table is not sent */
 	MARK    /* concerns no partner */
 } Kind;
@@ -104,6 +107,7 @@ typedef struct Cursor
 typedef struct Ask
 {
 	int digest;
+	bool is_declined;
 	P2pFeedStep step;
 	Keys waiting, keys;
 	int hashes[KEYS];
@@ -118,6 +122,7 @@ typedef struct Part
 	bool compares, is_last;
 	Keys entries, unsettled, checked, listed;
 	int rows[KEYS];
+	int summed[KEYS]; /* stands for the sum */
 	Cursor cursor;
 } Part;
 
@@ -153,13 +158,23 @@ typedef enum Phase
 	FINISHING
 } Phase;
 
+typedef enum Mode
+{
+	UNPREPARED,
+	SUMS,
+	LISTS,
+	ALONE,
+	LAST
+} Mode;
+
 /* RpReceivedTable, and the waiting keys. */
 typedef struct Received
 {
 	Phase phase;
 	int digest, own, started;
 	bool repeats;
-	Cursor cursor;
+	Mode mode;
+	Cursor own_cursor, cursor;
 	Keys keys, waiting;
 	int rows[KEYS];
 } Received;
@@ -168,14 +183,14 @@ static struct
 {
 	Random random;
 	int depth, count;
-	bool is_wrong, is_blind;
+	bool is_wrong, is_blind, shares_rounds;
 	Transaction log[MAX_TRANSACTIONS];
 	Set of_origin[MEMBERS], voids;
 	Member members[MEMBERS];
 	Call calls[CALLS];
 	/* the receiver */
 	int round, order, own[TABLES];
-	bool is_stopped;
+	bool is_stopped, is_unfit[TABLES];
 	Position position;
 	Received tables[TABLES];
 	Keys referenced[TABLES];
@@ -245,12 +260,15 @@ view_of(Set snapshot, int table)
 			view.digest = t->value != 0 ? i + 1 : 0;
 			is_defined = true;
 		}
-		else if (t->kind == WRITE && !(decided & KEY(t->key)) && t->value != 0)
+		else if ((t->kind == WRITE || t->kind == REPAIR) && !(decided & KEY(t->key)) &&
+				 t->value != 0)
 		{
 			view.displaced |= holder[t->value] ? KEY(t->key) : 0;
 			view.rows[t->key] = holder[t->value]++ ? 0 : t->value;
 		}
-		decided |= t->kind == TRUNCATE ? ALL_KEYS : t->kind == WRITE ? KEY(t->key) : 0;
+		decided |= t->kind == TRUNCATE                    ? ALL_KEYS
+				   : t->kind != DEFINE && t->kind != MARK ? KEY(t->key)
+														  : 0;
 	}
 	return view;
 }
@@ -379,6 +397,8 @@ log_read(const Member *member, int o, uint64_t after, int table, Keys filter, Ca
 			continue;
 		else if (t->kind == TRUNCATE)
 			part->compares |= !PLANTED(truncate_ignored);
+		else if (t->kind == REPAIR)
+			part->compares |= !PLANTED(repair_unannounced);
 		else if (t->kind == WRITE && ((filter & KEY(t->key)) || PLANTED(keys_unfiltered)))
 		{
 			part->entries |= KEY(t->key);
@@ -394,6 +414,7 @@ static void
 table_answer(const View *view, int order, const Ask *ask, Part *part, int *left)
 {
 	int piece = 1 + below(2);
+	Keys summed = 0;
 	Keys present = keys_of(view->rows) & (PLANTED(rows_unfiltered) ? ALL_KEYS : view->filter);
 
 	part->unsettled = view->displaced & view->filter;
@@ -413,6 +434,10 @@ table_answer(const View *view, int order, const Ask *ask, Part *part, int *left)
 		part->checked = walk(ask->keys, 0, &(Cursor) {0}, piece);
 	else if (ask->step == P2P_STEP_LIST)
 		part->listed = walk(present, order, &part->cursor, piece);
+	else if (ask->step == P2P_STEP_SUM && order != 0)
+		part->step = P2P_STEP_LIST, part->cursor = (Cursor) {0};
+	else if (ask->step == P2P_STEP_SUM)
+		summed = walk(present, order, &part->cursor, piece + below(3));
 	else if (ask->step == P2P_STEP_COPY)
 		part->entries |= walk(present, order, &part->cursor, piece);
 	part->is_last = part->cursor.at == 0;
@@ -420,6 +445,7 @@ table_answer(const View *view, int order, const Ask *ask, Part *part, int *left)
 	{
 		int row = present & KEY(k) ? view->rows[k] : 0;
 
+		part->summed[k] = summed & KEY(k) ? row : 0;
 		part->entries |= row != ask->hashes[k] ? part->checked & KEY(k) : 0;
 		part->rows[k] = part->entries & KEY(k) ? row : 0;
 	}
@@ -459,7 +485,7 @@ round_run(int m, const Position *asked, Call *call)
 		part->outcome = part->digest == 0             ? P2P_PART_NOT_SENT
 						: part->digest != ask->digest ? P2P_PART_DESCRIBED
 													  : P2P_PART_ROWS;
-		if (part->outcome == P2P_PART_ROWS && call->reason == P2P_FEED_FINE)
+		if (part->outcome == P2P_PART_ROWS && !ask->is_declined && call->reason == P2P_FEED_FINE)
 		{
 			for (int o = 0; o < MEMBERS; o++)
 				log_read(member, o, after[o], t, view.filter, call);
@@ -497,7 +523,8 @@ answer(int m, Call *call)
 	{
 		const Ask *ask = &call->asks[t];
 
-		is_same &= ask->digest == last->asks[t].digest;
+		is_same &=
+			ask->digest == last->asks[t].digest && ask->is_declined == last->asks[t].is_declined;
 		is_quiet &= (ask->step == P2P_STEP_NONE && ask->waiting == 0) || PLANTED(quiet_while_busy);
 	}
 	continues = call->asked.snapshot != 0 && last->is_answered &&
@@ -516,101 +543,159 @@ answer(int m, Call *call)
 	last->has_changes |= call->reason != P2P_FEED_FINE;
 }
 
-/* comparison.c: rp_feed_comparison_next(). Returns -1 for none. */
-static int
-comparison_next(bool is_backwards)
+/* Return the compared tables that a round has room for, as bits. */
+static unsigned
+comparisons_choose(bool is_backwards)
 {
+	unsigned all = 0;
 	int next = -1;
 
 	for (int i = 0; i < TABLES; i++)
 	{
 		int t = is_backwards ? TABLES - 1 - i : i;
 
-		if (w.tables[t].phase > CURRENT &&
-			(next < 0 || w.tables[t].started < w.tables[next].started))
+		if (w.tables[t].phase <= CURRENT)
+			continue;
+		all |= 1u << t;
+		if (next < 0 || w.tables[t].started < w.tables[next].started)
 			next = t;
 	}
-	return next;
+	return w.shares_rounds || next < 0 ? all : 1u << next;
 }
 
 static void
 comparison_start(Received *table)
 {
-	table->repeats = table->phase > CURRENT && (table->phase != CHECKING || table->cursor.at > 0) &&
-					 !PLANTED(no_repeat);
+	table->repeats = table->phase > CURRENT &&
+					 (table->phase != CHECKING || table->mode != UNPREPARED) && !PLANTED(no_repeat);
 	if (table->phase > CURRENT)
 		return;
 	table->phase = CHECKING;
+	table->mode = UNPREPARED;
 	table->started = w.round;
-	table->cursor = (Cursor) {0};
+	table->own_cursor = table->cursor = (Cursor) {0};
 }
 
 static P2pFeedStep
 step_of(const Received *table)
 {
-	return table->keys != 0          ? P2P_STEP_CHECK
-		   : table->phase == LISTING ? P2P_STEP_LIST
+	if (table->keys != 0)
+		return P2P_STEP_CHECK;
+	if (table->phase == CHECKING)
+		return table->mode == SUMS    ? P2P_STEP_SUM
+			   : table->mode == LISTS ? P2P_STEP_LIST
+									  : P2P_STEP_NONE;
+	return table->phase == LISTING   ? P2P_STEP_LIST
 		   : table->phase == COPYING ? P2P_STEP_COPY
 									 : P2P_STEP_NONE;
+}
+
+/* comparison.c: own_keys_walk(). It may end with any key. */
+static void
+own_keys_walk(Received *table)
+{
+	table->keys |= walk(keys_of(table->rows), w.order, &table->own_cursor, 1 + below(3));
+	if (table->own_cursor.at == 0)
+		table->phase = table->mode == LAST ? FINISHING : LISTING;
+}
+
+static void
+sum_follow(Received *table, const Part *part)
+{
+	int count = __builtin_popcount(keys_of(part->summed));
+	Cursor cursor = table->own_cursor;
+	Keys own = walk(keys_of(table->rows), w.order, &cursor,
+					count + (part->is_last && !PLANTED(sum_ends_early)));
+	bool is_equal = true;
+
+	for (int k = 0; k < KEYS; k++)
+		is_equal &= part->summed[k] == (own & KEY(k) ? table->rows[k] : 0);
+	if (!is_equal && !PLANTED(sum_is_believed))
+	{
+		table->mode = LISTS;
+		return;
+	}
+	table->own_cursor = cursor;
+	table->cursor = part->cursor;
+	table->phase = part->is_last ? FINISHING : CHECKING;
 }
 
 static void
 comparison_follow(Received *table, const Part *part)
 {
-	if (part->step == P2P_STEP_CHECK)
+	if (step_of(table) == P2P_STEP_SUM && part->step == P2P_STEP_LIST &&
+		!PLANTED(old_list_is_believed))
+		table->mode = ALONE;
+	else if (part->step == P2P_STEP_CHECK)
 		table->keys &= PLANTED(all_are_checked) ? 0 : ~part->checked;
+	else if (part->step == P2P_STEP_SUM)
+		sum_follow(table, part);
 	else if (part->step != P2P_STEP_NONE)
 	{
 		table->keys =
 			part->is_last && PLANTED(no_finishing) ? 0 : part->listed & ~keys_of(table->rows);
 		table->cursor = part->cursor;
-		table->phase = part->is_last ? FINISHING : table->phase;
+		table->mode = part->is_last ? LAST : SUMS;
+		if (table->phase == CHECKING && !(part->is_last && PLANTED(list_ends_walk)))
+			own_keys_walk(table);
+		else if (part->is_last)
+			table->phase = FINISHING;
 	}
+}
+
+static void
+comparison_finish(Received *table)
+{
+	if (table->phase != FINISHING || table->keys != 0)
+		return;
+	table->phase = CURRENT;
+	if (table->repeats)
+		comparison_start(table);
 }
 
 static void
 comparison_prepare(Received *table)
 {
-	bool is_first = table->cursor.at == 0;
-
 	if (step_of(table) != P2P_STEP_NONE)
 		return;
-	if (table->phase == FINISHING)
-	{
-		table->phase = CURRENT;
-		if (table->repeats)
-			comparison_start(table);
-		return;
-	}
-	table->keys = walk(keys_of(table->rows), w.order, &table->cursor, 1 + below(3));
-	if (table->cursor.at == 0)
-		table->phase = is_first && table->keys == 0 ? COPYING : LISTING;
+	if (table->mode != UNPREPARED)
+		own_keys_walk(table);
+	else if (keys_of(table->rows) == 0)
+		table->phase = COPYING;
+	else
+		table->mode = SUMS;
+	comparison_finish(table);
 }
 
 /* request.c */
 static void
 request(Call *call, int budget)
 {
-	int compared = comparison_next(false);
+	unsigned compared = comparisons_choose(false);
 
 	*call =
-		(Call) {!w.is_stopped, compared >= 0, below(8) == 0, w.round, budget, .asked = w.position};
+		(Call) {!w.is_stopped, compared != 0, below(8) == 0, w.round, budget, .asked = w.position};
 	for (int t = 0; t < TABLES; t++)
 	{
 		const Received *table = &w.tables[t];
 		Ask *ask = &call->asks[t];
 
+		if (table->phase == NOT_SENT && table->digest != 0 && w.is_unfit[t])
+		{
+			*ask = (Ask) {table->digest, .is_declined = true};
+			continue;
+		}
 		if (table->phase == NOT_SENT || (table->own != w.own[t] && !PLANTED(own_change_ignored)))
 		{
-			call->is_due |= table->phase != NOT_SENT;
+			call->is_due |= table->digest != 0;
 			continue;
 		}
 		ask->digest = table->digest;
 		ask->waiting = table->waiting & (below(2) ? ALL_KEYS : (Keys) below(ALL_KEYS));
-		if (t != compared)
+		if (!(compared & 1u << t))
 			continue;
-		*ask =
-			(Ask) {ask->digest, step_of(table), ask->waiting, table->keys, .cursor = table->cursor};
+		*ask = (Ask) {ask->digest,  false,       step_of(table),
+					  ask->waiting, table->keys, .cursor = table->cursor};
 		memcpy(ask->hashes, table->rows, sizeof(ask->hashes));
 	}
 }
@@ -648,6 +733,7 @@ static void
 answer_write(const Call *call)
 {
 	Received before[TABLES];
+	unsigned prepared;
 
 	memcpy(before, w.tables, sizeof(before));
 	for (int t = 0; t < TABLES; t++)
@@ -655,6 +741,8 @@ answer_write(const Call *call)
 		Received *table = &w.tables[t];
 		const Part *part = &call->parts[t];
 
+		if (call->asks[t].is_declined && part->outcome == P2P_PART_ROWS)
+			continue;
 		if (part->outcome == P2P_PART_ROWS)
 		{
 			rows_write(table, part, w.referenced[t], 0);
@@ -667,11 +755,19 @@ answer_write(const Call *call)
 		}
 		table->digest = part->digest;
 		table->own = w.own[t];
-		if (part->compares || (part->digest != 0 && table->phase == NOT_SENT))
+		if (part->compares || (part->digest != 0 && table->phase == NOT_SENT && !w.is_unfit[t]))
 			comparison_start(table);
+		if (before[t].phase == NOT_SENT && before[t].digest != 0 && table->phase != NOT_SENT &&
+			PLANTED(declined_continues))
+			table->phase = CURRENT;
+		comparison_finish(table);
 	}
-	for (int prepared = -1, t; (t = comparison_next(PLANTED(tie_by_list))) >= 0 && t != prepared;)
-		comparison_prepare(&w.tables[prepared = t]);
+	prepared = comparisons_choose(PLANTED(tie_by_list));
+	for (int t = 0; t < TABLES; t++)
+	{
+		if (prepared & 1u << t)
+			comparison_prepare(&w.tables[t]);
+	}
 	if ((call->has_changes && !PLANTED(changes_not_stored)) || call->is_old ||
 		call->parts[0].step + call->parts[1].step != P2P_STEP_NONE ||
 		memcmp(before, w.tables, sizeof(before)) != 0)
@@ -713,8 +809,8 @@ receiver_check(const Call *call)
 			const Transaction *x = &w.log[i];
 
 			if (i + 1 == table->digest ||
-				(x->table == t &&
-				 (x->kind == TRUNCATE || (x->kind == WRITE && (view.filter & KEY(x->key))))))
+				(x->table == t && (x->kind == TRUNCATE || x->kind == REPAIR ||
+								   (x->kind == WRITE && (view.filter & KEY(x->key))))))
 				w.owed |= snapshot & BIT(i);
 		}
 		if (call->parts[t].compares || call->parts[t].digest != call->asks[t].digest)
@@ -739,8 +835,8 @@ receive(const Call *call)
 	for (int t = 0; t < TABLES; t++)
 	{
 		if (call->reason != P2P_FEED_FINE ||
-			(call->parts[t].outcome == P2P_PART_ROWS && w.tables[t].own != w.own[t] &&
-			 !PLANTED(own_change_ignored)))
+			(call->parts[t].outcome == P2P_PART_ROWS && !call->asks[t].is_declined &&
+			 w.tables[t].own != w.own[t] && !PLANTED(own_change_ignored)))
 			return;
 	}
 	if (!call->is_empty || call->is_due || call->is_old)
@@ -753,7 +849,7 @@ static void
 refresh(void)
 {
 	for (int t = 0; t < TABLES; t++)
-		w.tables[t].phase = NOT_SENT;
+		w.tables[t].phase = NOT_SENT, w.tables[t].digest = 0;
 	w.position = (Position) {0};
 	w.owed = w.may_need = w.is_stopped = 0;
 	w.round++;
@@ -807,6 +903,8 @@ event_happen(int m, int n)
 		commit(m, (Transaction) {.kind = MARK}, false);
 	else if (EVENT(1, "truncate"))
 		commit(m, (Transaction) {TRUNCATE, .table = t}, false);
+	else if (EVENT(2, "repair"))
+		commit(m, (Transaction) {REPAIR, t, key, .value = below(VALUES + 1)}, false);
 	else if (EVENT(2, "filter"))
 		commit(m, (Transaction) {DEFINE, t, .value = below(5) ? below(ALL_KEYS + 1) : 0}, false);
 	else if (EVENT(24, "apply"))
@@ -827,6 +925,8 @@ event_happen(int m, int n)
 		w.referenced[t] = keys_of(w.tables[t].rows) & (Keys) (below(ALL_KEYS) & below(ALL_KEYS));
 	else if (EVENT(1, "the receiver alters a table"))
 		w.own[t]++, w.tables[t].rows[key] *= (w.referenced[t] & KEY(key)) != 0;
+	else if (EVENT(w.is_unfit[t] ? 8 : 1, "a table of the receiver fits, or does not"))
+		w.own[t]++, w.is_unfit[t] = !w.is_unfit[t];
 	else if (EVENT(2, "another feed node"))
 		w.order = !w.order;
 	else if (EVENT(12, "request"))
@@ -872,6 +972,7 @@ history_run(uint64_t seed)
 
 	memset(&w, 0, sizeof(w));
 	w.random.state = seed;
+	w.shares_rounds = seed % 2 == 0;
 	join(&w.members[0], 0);
 	for (int t = 0; t < TABLES; t++)
 		commit(0, (Transaction) {DEFINE, t, .value = ALL_KEYS & ~KEY(below(KEYS))}, false);
@@ -887,6 +988,7 @@ history_run(uint64_t seed)
 		w.members[m].has = group_has(-1), w.members[m].unrewound = 0;
 	m = member_choose();
 	memset(w.referenced, 0, sizeof(w.referenced));
+	memset(w.is_unfit, 0, sizeof(w.is_unfit));
 	for (int i = 0; !w.is_wrong && !w.is_blind && !has_converged(w.members[m].has); i++)
 	{
 		require(i < ROUNDS_TO_CONVERGE, "the receiver does not converge");
