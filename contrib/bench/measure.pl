@@ -19,6 +19,7 @@ use Bench::Bytes;
 use Bench::Cluster;
 use Bench::Differences;
 use Bench::Distant;
+use Bench::FeedCosts;
 use Bench::Feeds;
 use Bench::Flow;
 use Bench::HotRows;
@@ -49,7 +50,8 @@ my @MEASURES = (
 	[ memory => 0, \&Bench::Measures::memory ]);
 my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, @Bench::Bytes::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
 	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'further_node', 'placement', 'schema', 'schema_far', 'flow',
-	'large', 'real_schema', 'objects', 'hot_rows', 'beside_deletes', 'beside_bulk', 'distant', 'locks', 'spokes', 'feeds');
+	'large', 'real_schema', 'objects', 'hot_rows', 'beside_deletes', 'beside_bulk', 'distant', 'locks', 'spokes', 'feeds',
+	'feed_refresh', 'feed_tables');
 
 my @arguments = @ARGV;
 my %option = (
@@ -557,6 +559,14 @@ sub round_run
 	foreach my $system ($wanted{feeds} ? grep { $_->can('add_shop') } @order : ())
 	{
 		turn($system, $Bench::Feeds::SHOPS, $round, \&group_for_shops, [ feeds => \&Bench::Feeds::measure ]);
+	}
+	foreach my $system (grep { $_->preload eq 'replp2p' } @order)
+	{
+		turn($system, 2, $round, \&group_make, [ feed_refresh => \&Bench::FeedCosts::refresh ]) if $wanted{feed_refresh};
+		foreach my $count ($wanted{feed_tables} ? @{ $size{objects} } : ())
+		{
+			turn($system, 1, $round, \&group_make, [ feed_tables => sub { Bench::FeedCosts::fill($_[0], $count, $_[2]) } ]);
+		}
 	}
 	foreach my $system ($wanted{large} ? grep { $_->preload eq 'replp2p' } @order : ())
 	{
