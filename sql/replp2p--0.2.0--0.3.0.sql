@@ -309,6 +309,29 @@ $$;
 COMMENT ON FUNCTION replp2p.set_conflict_handler(regclass, text, regprocedure) IS
 'set on all nodes how conflicts of a table are resolved: by_statement, last_writer_wins, by_column, vector_clock, or custom with an IMMUTABLE function f(older, newer, replp2p.conflict)';
 
+-- Tables whose rows have changed on a member without a log entry, so that their feeds must compare them
+-- (src/pg/tables/silent_changes.c). This node's own.
+CREATE TABLE replp2p.silent_changes (
+	relation oid NOT NULL,					-- 0: all
+	is_announced boolean NOT NULL			-- a change log has the note
+);
+ALTER TABLE replp2p.silent_changes REPLICA IDENTITY FULL;	-- a publication needs one
+COMMENT ON TABLE replp2p.silent_changes IS 'tables that feeds must compare; internal';
+ALTER TABLE replp2p.silent_changes ENABLE ROW LEVEL SECURITY;
+
+-- Transactions by which a sender can judge a position that its logs do not reach (src/pg/transfer/landmarks.c).
+-- A join copies those with a lineage.
+CREATE TABLE replp2p.landmarks (
+	node_id bytea NOT NULL,
+	epoch integer NOT NULL,
+	seq bigint NOT NULL,
+	stamp bigint,
+	ended_lineage bytea						-- in which it is the last one; NULL: it is the first after a start
+);
+ALTER TABLE replp2p.landmarks REPLICA IDENTITY FULL;	-- a publication needs one
+COMMENT ON TABLE replp2p.landmarks IS 'transactions that show whether a feed has lost rows; internal';
+ALTER TABLE replp2p.landmarks ENABLE ROW LEVEL SECURITY;
+
 -- For tables without a key: the halves of recent changes that are void (src/pg/conflict/void_steps.c).
 -- A join copies it.
 CREATE TABLE replp2p.void_steps (
@@ -380,6 +403,7 @@ COMMENT ON FUNCTION replp2p._null_has_effects IS
 DO $$
 BEGIN
 	EXECUTE format('REVOKE ALL ON replp2p.void_steps, replp2p.exemptions, replp2p.sent_exemptions FROM %1$s;'
+				   ' REVOKE ALL ON replp2p.silent_changes, replp2p.landmarks FROM %1$s;'
 				   ' REVOKE ALL ON FUNCTION replp2p._null_has_effects FROM %1$s',
 				   (SELECT concat_ws(', ', 'PUBLIC', string_agg(DISTINCT quote_ident(rolname), ', '))
 					FROM pg_default_acl, aclexplode(defaclacl) a JOIN pg_roles r ON r.oid = a.grantee
@@ -450,9 +474,12 @@ LANGUAGE sql STABLE AS $$
 						replp2p.sequence_marks, replp2p.sibling_rows, replp2p.truncated_tables}'::regclass[]),
 			   'WHERE EXISTS (SELECT FROM pg_catalog.pg_class k WHERE k.oid = relation)'
 		UNION ALL
-		-- A node of release 0.2.0 lacks these two tables. They stay empty while such a node can join.
+		-- A node of release 0.2.0 lacks these three tables. They stay empty while such a node can join.
 		SELECT 'replp2p.void_steps', 'WHERE EXISTS (SELECT FROM pg_catalog.pg_class k WHERE k.oid = relation)'
 		WHERE only_schema IS NOT NULL OR EXISTS (TABLE replp2p.void_steps)
+		UNION ALL
+		SELECT 'replp2p.landmarks', 'WHERE ended_lineage IS NOT NULL'
+		WHERE only_schema IS NOT NULL OR EXISTS (SELECT FROM replp2p.landmarks WHERE ended_lineage IS NOT NULL)
 		UNION ALL
 		SELECT 'replp2p.exemptions', 'WHERE state = ''o'' OR (EXISTS (SELECT FROM pg_catalog.pg_class k WHERE k.oid = relation)
 										AND EXISTS (SELECT FROM pg_catalog.pg_class k WHERE k.oid = referenced))'

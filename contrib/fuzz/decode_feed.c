@@ -91,12 +91,15 @@ static void
 ask_copy(P2pReader *r, P2pWriter *w)
 {
 	P2pFeedAsk ask;
+	P2pFeedSumAsk sum;
 
 	p2p_get_feed_ask(r, &ask);
 	FUZZ_REQUIRE(ask.step < P2P_STEPS && ask.schema.length <= P2P_FEED_MAX_NAME &&
 				 ask.table.length <= P2P_FEED_MAX_NAME);
 	list_try(ask.waiting, key_copy);
 	list_try(ask.piece, hashed_key_copy);
+	if (p2p_feed_sum_ask_read(ask.piece, &sum))
+		FUZZ_REQUIRE(sum.rows > 0 && sum.cursor.length < ask.piece.length);
 	p2p_put_feed_ask(w, &ask);
 }
 

@@ -228,7 +228,7 @@ eviction_is_due(const Upgrade *upgrade, Session *via)
 	return true;
 }
 
-/* A group that begins again is another sender, whose transactions no partner can check. */
+/* Without a preparation, the group cannot tell that it has all that its partners have seen. */
 static void
 partners_warn(Session *node)
 {
@@ -277,7 +277,8 @@ group_enter(const Upgrade *upgrade)
 		/* no other member has tables, so the group begins again with those of this node */
 		sql_change(node, psprintf("SELECT replp2p.restore_group(%s)", sql_literal(node, dsn)),
 				   NO_ARGS);
-		partners_warn(node);
+		if (upgrade->unprepared_id != NULL)
+			partners_warn(node);
 		return;
 	}
 	password_renew(node, via, dsn);

@@ -7,6 +7,9 @@
 
 #include <string.h>
 
+/* No table has so many partitions. */
+#define SUM_ASK_MARK (UINT64_C(1) << 32)
+
 static void
 block_put(P2pWriter *w, P2pBlock block)
 {
@@ -135,6 +138,31 @@ p2p_get_feed_ask(P2pReader *r, P2pFeedAsk *ask)
 	ask->waiting = block_get(r, SIZE_MAX);
 	ask->step = (P2pFeedStep) choice_get(r, P2P_STEPS);
 	ask->piece = block_get(r, SIZE_MAX);
+}
+
+void
+p2p_put_feed_sum_ask(P2pWriter *w, const P2pFeedSumAsk *ask)
+{
+	static const uint8_t no_order[P2P_FEED_DIGEST_SIZE];
+
+	p2p_put_varint(w, SUM_ASK_MARK);
+	p2p_put_bytes(w, no_order, sizeof(no_order));
+	p2p_put_varint(w, ask->rows);
+	block_put(w, ask->cursor);
+}
+
+bool
+p2p_feed_sum_ask_read(P2pBlock piece, P2pFeedSumAsk *ask)
+{
+	P2pReader r;
+
+	p2p_reader_init(&r, piece.bytes, piece.length);
+	if (p2p_get_varint(&r) != SUM_ASK_MARK)
+		return false;
+	(void) p2p_get_bytes(&r, P2P_FEED_DIGEST_SIZE);
+	ask->rows = p2p_get_varint(&r);
+	ask->cursor = block_get(&r, SIZE_MAX);
+	return !r.bad && p2p_reader_left(&r) == 0 && ask->rows > 0;
 }
 
 void

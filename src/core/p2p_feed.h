@@ -18,11 +18,15 @@
  *				block piece
  *	  part		block schema, block table, u8 outcome, 16 digest, block columns, bool compares,
  *				block entries, u8 step, varint checked, block listed, block cursor, bool is_last
+ *	  sum ask	varint 2^32, 16 zeros, varint rows, block cursor
  *	  column	block name, bool is_key, bool is_fixed
  *	  entry		bool has_row, bool is_unsettled, block key, block row
  *	  tuple		for each value: varint 0 for NULL, or else 1 + its length, and its text
  *	  position	16 lineage, u32 released, varint n,
  *				n * { origin, 2 * { varint seq, i64 stamp } }, in ascending order of origin
+ *
+ * A sum ask is the piece of an ask with the step LIST, and its part has the step SUM. To a sender
+ * of release 0.2.0, it is a cursor after the last row. So that sender answers with an empty LIST.
  *
  * Keys and rows are tuples. All names and values are in UTF-8. Decoded blocks point into the bytes
  * that were read. A function that reads an element of a list sets r->bad if it is malformed.
@@ -85,8 +89,17 @@ typedef enum P2pFeedStep
 	P2P_STEP_CHECK = 1, /* the piece has { block key, u64 hash }: send the rows that differ */
 	P2P_STEP_LIST = 2,  /* the piece is a cursor: list the keys after it */
 	P2P_STEP_COPY = 3,  /* the piece is a cursor: send the rows after it */
+	P2P_STEP_SUM = 4,   /* only in a part: it has the sum of the hashes of the next rows */
 	P2P_STEPS
 } P2pFeedStep;
+
+/* A byte of P2pFeedAsk.ignored. Release 0.2.0 takes each but the first for IGNORED. ONLY APPEND. */
+typedef enum P2pFeedColumnUse
+{
+	P2P_USE_WANTED = 0,
+	P2P_USE_IGNORED = 1, /* the receiver lacks it */
+	P2P_USE_DECLINED = 2 /* for all columns: the receiver cannot take the table as it is */
+} P2pFeedColumnUse;
 
 /* What a request says about one table. */
 typedef struct P2pFeedAsk
@@ -94,11 +107,18 @@ typedef struct P2pFeedAsk
 	P2pBlock schema;
 	P2pBlock table;
 	uint8_t digest[P2P_FEED_DIGEST_SIZE]; /* of the sender's definition; zeros: none is known */
-	P2pBlock ignored;                     /* a byte for each column: 1 if the receiver lacks it */
+	P2pBlock ignored;                     /* a P2pFeedColumnUse for each column */
 	P2pBlock waiting;                     /* keys, each as a block */
 	P2pFeedStep step;
 	P2pBlock piece;
 } P2pFeedAsk;
+
+/* Asks for the sum of at most so many rows after a cursor. */
+typedef struct P2pFeedSumAsk
+{
+	uint64_t rows;
+	P2pBlock cursor;
+} P2pFeedSumAsk;
 
 /* ONLY APPEND. */
 typedef enum P2pFeedOutcome
@@ -120,9 +140,9 @@ typedef struct P2pFeedPart
 	bool compares;    /* the entries lack changes, so the table must be compared */
 	P2pBlock entries;
 	P2pFeedStep step;
-	uint64_t checked; /* CHECK: the entries cover so many of the first keys */
-	P2pBlock listed;  /* LIST: keys, each as a block */
-	P2pBlock cursor;  /* LIST and COPY: where the next piece begins; only the sender decodes it */
+	uint64_t checked; /* CHECK: the entries cover so many of the first keys. SUM: its rows */
+	P2pBlock listed;  /* LIST: keys, each as a block. SUM: u64 */
+	P2pBlock cursor;  /* but for CHECK: where the next piece begins; only the sender decodes it */
 	bool is_last;
 } P2pFeedPart;
 
@@ -171,6 +191,9 @@ P2pStatus p2p_feed_message_read(P2pBlock bytes, P2pFeedMessage *message);
 
 void p2p_put_feed_ask(P2pWriter *w, const P2pFeedAsk *ask);
 void p2p_get_feed_ask(P2pReader *r, P2pFeedAsk *ask);
+void p2p_put_feed_sum_ask(P2pWriter *w, const P2pFeedSumAsk *ask);
+/* Decode the piece of a LIST. Returns false unless it is a valid sum ask. */
+bool p2p_feed_sum_ask_read(P2pBlock piece, P2pFeedSumAsk *ask);
 void p2p_put_feed_part(P2pWriter *w, const P2pFeedPart *part);
 void p2p_get_feed_part(P2pReader *r, P2pFeedPart *part);
 void p2p_put_feed_column(P2pWriter *w, const P2pFeedColumn *column);

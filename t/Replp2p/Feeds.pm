@@ -13,7 +13,7 @@ use Exporter 'import';
 use Replp2p;
 use Test::More;
 
-our @EXPORT = qw(feed_group partners partner_dsn flow rows_query arrives first_sql feed_state feeds_report);
+our @EXPORT = qw(feed_group partners partner_dsn flow rows_query arrives first_sql feed_state feeds_report damage);
 
 # Make a group with these nodes and this schema, whose rounds follow each other quickly. Options: of Replp2p->group().
 sub feed_group
@@ -82,6 +82,20 @@ sub feed_state
 
 	return $g->eventually($name, 'SELECT string_agg(DISTINCT state, \', \') FROM replp2p.feeds WHERE ' . ($condition // 'true'), $state)
 	  || diag(feeds_report($g)) && 0;
+}
+
+# Update a table on one node, as a fault of its disk would: neither its group nor a feed learns of it.
+sub damage
+{
+	my ($g, $name, $table, $assignments) = @_;
+	my $worker = $g->suspend($name, 'feed');
+	my sub guard { $g->sql($name, "UPDATE pg_class SET relhastriggers = $_[0] WHERE oid = '$table'::regclass") }
+
+	guard('false');
+	$g->change_alone($name, $table, "UPDATE $table SET $assignments");
+	guard('true');
+	$g->sql($name, 'DELETE FROM replp2p.silent_changes');
+	kill 'CONT', $worker;
 }
 
 1;

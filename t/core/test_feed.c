@@ -186,6 +186,35 @@ test_feed_elements_have_their_format(void **state)
 	assert_false(r.bad);
 }
 
+static bool
+sum_ask_copy(P2pBlock bytes)
+{
+	P2pFeedSumAsk ask;
+
+	if (!p2p_feed_sum_ask_read(bytes, &ask))
+		return false;
+	p2p_put_feed_sum_ask(start(), &ask);
+	return true;
+}
+
+static void
+test_feed_sum_ask_differs_from_a_cursor(void **state)
+{
+#define SUM_HEAD "\x80\x80\x80\x80\x10\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
+	P2pFeedSumAsk ask;
+
+	(void) state;
+	assert_true(p2p_feed_sum_ask_read(TEXT(SUM_HEAD "\7\1c"), &ask));
+	assert_int_equal(ask.rows, 7);
+	p2p_put_feed_sum_ask(start(), &ask);
+	assert_format(sum_ask_copy, TEXT(SUM_HEAD "\7\1c"));
+	assert_false(p2p_feed_sum_ask_read(TEXT(SUM_HEAD "\0\1c"), &ask));
+	assert_false(p2p_feed_sum_ask_read(TEXT(SUM_HEAD "\7\2c"), &ask));
+	assert_false(p2p_feed_sum_ask_read(TEXT(SUM_HEAD "\7\1cc"), &ask));
+	assert_false(p2p_feed_sum_ask_read(TEXT("\0digestdigestdig\0\7\1c"), &ask));
+	assert_false(p2p_feed_sum_ask_read(TEXT(""), &ask));
+}
+
 #define ASSERT_VERDICT(is_valid, noun, Type, ...) \
 	do \
 	{ \
@@ -317,6 +346,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_feed_messages_have_their_format),
 		cmocka_unit_test(test_feed_elements_have_their_format),
+		cmocka_unit_test(test_feed_sum_ask_differs_from_a_cursor),
 		cmocka_unit_test(test_feed_limits_hold),
 		cmocka_unit_test(test_feed_position_is_ordered_and_bounded),
 		cmocka_unit_test(test_feed_judge_needs_only_what_concerns_the_receiver),

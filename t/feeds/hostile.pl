@@ -12,7 +12,7 @@ use Replp2p::Psql;
 use Test::More;
 
 use constant { REQUEST => 1, ANSWER => 2, OFFER => 3, REFUSAL => 4 };
-use constant { CHECK => 1, LIST => 2, COPY => 3 };
+use constant { CHECK => 1, LIST => 2, COPY => 3, SUM => 4 };
 use constant { NOT_SENT => 0, DESCRIBED => 1, ROWS => 2 };
 use constant { MIN_BUDGET => 16 * 1024, MAX_BUDGET => 8 * 1024 * 1024 };
 
@@ -97,6 +97,8 @@ sub row { return "\1\0" . block(tuple($_[0]), tuple(@_)) }
 sub no_row { return "\0\0" . block(tuple(@_), '') }
 sub columns { my $keys = shift; return join '', map { block($_) . chr($keys-- > 0 ? 1 : 0) . "\0" } @_ }
 
+sub sum_ask { return varint(2**32) . "\0" x 16 . varint($_[0]) . block('') }
+
 sub statement { return 'CALL replp2p.feed(' . (defined $_[0] ? q{'\x} . unpack('H*', $_[0]) . q{'} : 'NULL') . ')' }
 
 # Send a message, and return the decoded reply. `text` is that of a refusal, or empty.
@@ -156,6 +158,12 @@ subtest 'A partner reads nothing beyond its filter and its columns' => sub {
 	is(price(step => LIST)->{listed}, block(tuple('a', 7), tuple('z', 7)), 'and only its keys');
 	like(call(request(ask('price', %price, ignored => "\0" x 4)))->{text}, qr/malformed/, 'it cannot ask for another column');
 	is(entries(price(step => COPY, ignored => "\1\1\0")), ',,1; ,,4', 'nor ignore the filter with its column');
+
+	my $sum = price(step => LIST, piece => sum_ask(2**62));
+	$g->sql('a', q{UPDATE price SET cost = 'another secret', cents = cents + (shop <> 7)::int});
+	$first->{position} = call(request(''))->{position};
+	is_deeply([ @{ price(step => LIST, piece => sum_ask(9)) }{qw(step listed)} ], [ SUM, $sum->{listed} ], 'a sum tells nothing about other rows or columns');
+	$g->sql('a', q{UPDATE price SET cents = cents - 1 WHERE shop <> 7});
 
 	my $foreign = do { local ($session, $seen) = login('other'); call(request(ask('wage') . ask('price')))->{of} };
 	is(call(request(ask('wage', digest => $foreign->[0]{digest}, ignored => "\0", step => COPY)))->{of}[0]{outcome}, NOT_SENT, 'nor read the table of another partner');
@@ -249,14 +257,14 @@ subtest 'Bad input changes nothing' => sub {
 		'too few values' => [ qr/malformed/, part('sale', entries => $good . row('x', 7)) ],
 		'half an entry' => [ qr/malformed/, part('sale', entries => $good . "\1\0\x7f") ],
 		'half a second part' => [ qr/malformed/, part('sale', entries => $good) . block('public') ],
-		'a step that was not asked for' => [ qr/malformed/, part('sale', entries => $good, step => LIST) ],
+		'a step that was not asked for' => [ qr/malformed/, part('sale', entries => $good, step => COPY) ],
 		'more checked keys than were sent' => [ qr/malformed/, part('sale', entries => $good, step => CHECK, checked => 2**62) ],
 		'too many entries' => [ qr/malformed/, part('sale', entries => $good . no_row('x') x 200000) ],
 		'no key' => [ qr/malformed/, part('sale', outcome => DESCRIBED, columns => columns(0, @SALE)) ],
 		'a column twice' => [ qr/malformed/, part('sale', outcome => DESCRIBED, columns => columns(1, @SALE, 'shop')) ],
-		'too many columns' => [ qr/malformed/, part('sale', outcome => DESCRIBED, columns => columns(1, @SALE, 1 .. 1600)) ],
-		'a system column as the key' => [ qr/cannot receive/, part('sale', outcome => DESCRIBED, columns => columns(1, 'ctid', @SALE)) ],
-		'a key that does not determine the row' => [ qr/cannot receive/, part('sale', outcome => DESCRIBED, columns => columns(1, qw(code id))) ]);
+		'a name that is no UTF-8' => [ qr/error 22021/, part('sale', outcome => DESCRIBED, columns => columns(1, 'ctid', "\xff")) ],
+		'a sum that was not asked for' => [ qr/malformed/, part('sale', entries => $good, step => SUM, checked => 2**62) ],
+		'too many columns' => [ qr/malformed/, part('sale', outcome => DESCRIBED, columns => columns(1, @SALE, 1 .. 1600)) ]);
 
 	like(deliver($_->value->[1])->{text}, $_->value->[0], $_->key) foreach pairs @bad;
 	my $whole = answer(part('sale', entries => $good));
@@ -275,6 +283,14 @@ subtest 'Bad input changes nothing' => sub {
 	call(offer());
 	call($whole);
 	is(sales('shop = 7'), '(f,7,5,,secret) (new,7,1,new,secret)', 'the whole message is written');
+
+	foreach my $key ('ctid', 'code')
+	{
+		is(describe(1, $key, 'id')->{of}[0]{ignored}, "\2\2", "the key $key does not determine a row, so the table is declined");
+		sell(row('x', 'x'), no_row('new'));
+	}
+	is(sales('shop = 7'), '(f,7,5,,secret) (new,7,1,new,secret)', 'and gets no rows');
+	describe(1, @SALE);
 };
 
 subtest 'A partner cannot make the receiver use much memory or time' => sub {
@@ -292,6 +308,7 @@ subtest 'A partner cannot make the receiver use much memory or time' => sub {
 	cmp_ok(peak_mb($pid) - $before, '<', 75, 'but a request reads only those that it has room for');
 
 	describe(1, @SALE);
+	is(deliver(part('sale', step => LIST, is_last => 1))->{of}[0]{step}, CHECK, 'if the sender has no sums, the receiver sends its keys');
 	is(deliver(part('sale', step => CHECK, checked => $g->sql('a', 'SELECT count(*) FROM sale WHERE shop = 7')))->{of}[0]{step}, LIST,
 		'the receiver asks for a list of keys');
 	like(deliver(part('sale', step => LIST, listed => block(tuple('x')) x 10001))->{text}, qr/malformed/, 'which is limited');

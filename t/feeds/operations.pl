@@ -54,8 +54,8 @@ like(messages($hq, 'a', "SELECT replp2p.set_placement('$_', 1)"), qr/sent to a p
 
 arrives($shop, 'price', '(1)', 'the shop has its rows');
 $hq->change_alone('b', 'price', 'INSERT INTO price VALUES (2)');
-like(messages($hq, 'a', q{SELECT replp2p.repair('price', 'b', dry_run => false)}), qr/partners do not get the repaired rows.*: shop, wrong.*refresh_feed/s,
-	'repair() says that the feeds need a refresh');
+$hq->sql('a', q{SELECT replp2p.repair('price', 'b', dry_run => false)});
+arrives($shop, 'price', '(1) (2)', 'and gets a repaired one');
 
 finds($hq, 'a', 'WARNING: a feed with partner "wrong" fails .*port 1 failed', 'later, health() reports the feed that fails');
 finds($hq, 'b', '^a: WARNING: a feed with partner "away" has had no round since', 'and one that has never begun, on each member');
@@ -65,9 +65,8 @@ finds($new, 'n', 'the feed worker is not running', 'and a worker that is missing
 kill 'CONT', $launcher;
 $new->ddl(q{SELECT replp2p.drop_partner('away')});
 
-$hq->ddl(q{SELECT replp2p.drop_partner('away'), replp2p.drop_partner('wrong'), replp2p.refresh_feed('shop')});
+$hq->ddl(q{SELECT replp2p.drop_partner('away'), replp2p.drop_partner('wrong')});
 $shop->ddl(q{SELECT replp2p.stop_table('hq', 'unsent'), replp2p.stop_table('hq', 'odd')});
-arrives($shop, 'price', '(1) (2)', 'after a refresh, the shop has the repaired row');
 finds($_, ($_->names)[0], ': OK: no feed has stopped', 'the findings end with their causes') foreach $hq, $shop;
 
 # The feed node leaves for an upgrade, and later loses its state.
@@ -88,13 +87,9 @@ arrives($shop, 'price', '(1) (2) (3)', 'and the group sends');
 program_like([ 'upgrade', 'prepare', '-d', dsn($shop, 's') ], 0, qr/is prepared/, 'the shop prepares an upgrade');
 is(pg_upgrade($shop, 's', "shared_preload_libraries = replp2p\nwal_level = logical\nmax_worker_processes = 24\nreplp2p.feed_interval = 50ms\n"), '',
 	'pg_upgrade takes the definitions along') if $ENV{PG_UPGRADE};
-program_like([ 'upgrade', 'finish', '-d', dsn($shop, 's') ], 0, qr/stop until they call replp2p.refresh_feed\(\): hq/, 'the program names the feeds that stop');
+program_like([ 'upgrade', 'finish', '-d', dsn($shop, 's') ], 0, qr/\A(?!.*refresh_feed).*is active/s, 'it comes back');
 $shop->sql('s', 'INSERT INTO sale VALUES (5)');
-finds($hq, 'b', q{CRITICAL: the feed from partner "shop" has stopped.*only copy.*refresh_feed\('shop'\)}, 'the receiver reports that');
-finds($shop, 's', 'CRITICAL: the feed to partner "hq" has stopped', 'and so does the sender');
-ok(has_event($hq, 'b', 'partner "shop" has stopped'), 'it is an event');
-$hq->ddl(q{SELECT replp2p.refresh_feed('shop')});
-arrives($hq, 'sale', '(1) (2) (3) (4) (5)', 'after the refresh, rows flow again');
+arrives($hq, 'sale', '(1) (2) (3) (4) (5)', 'and its feed goes on without a call');
 
 # The shop is restored from a dump that has its position, but lacks a received table's rows and the last sale.
 my $dump = $shop->node('s')->basedir . '/dump';
@@ -107,7 +102,11 @@ finds($new, 'n', 'the feed node "s" is unreachable, or is no member', 'a restore
 $new->ddl(q{SELECT replp2p.set_feed_node('n')});
 arrives($new, 'price', '(1) (2) (3)', 'then it compares what it receives');
 like(messages($new, 'n', 'DELETE FROM price'), qr/received from partner/, 'which is read-only');
-finds($hq, 'a', 'the feed from partner "shop" has stopped', 'what it sends is refused');
+finds($hq, 'b', q{CRITICAL: the feed from partner "shop" has stopped.*only copy.*refresh_feed\('shop'\)}, 'what it sends is refused');
+finds($new, 'n', 'CRITICAL: the feed to partner "hq" has stopped', 'the sender reports that, too');
+ok(has_event($hq, 'b', 'partner "shop" has stopped'), 'it is an event');
 arrives($hq, 'sale', '(1) (2) (3) (4) (5) (6)', 'so headquarters keeps the only copy');
+$hq->ddl(q{SELECT replp2p.refresh_feed('shop')});
+arrives($hq, 'sale', '(1) (2) (3) (4) (5)', 'until a refresh');
 
 done_testing();

@@ -101,6 +101,18 @@ subtest 'Headquarters loses its leader while all sides write' => sub {
 	all_equal('and the former leader catches up');
 };
 
+subtest 'A follower is repaired' => sub {
+	my ($follower) = grep { $_ ne $leader } $hq->names;
+
+	$hq->sync;
+	damage($hq, $follower, 'sale', q{label = 'wrong' WHERE (shop_id, id) = (1, 1)});
+	my $before = on_hq(q{SELECT max(started) FROM replp2p_feeds.tables});
+	$hq->sql($follower, "SELECT replp2p.repair('sale', '$leader', dry_run => false)");
+	ok($hq->eventually($leader, "SELECT max(started) > $before FROM replp2p_feeds.tables"), 'the leader learns of it, and compares');
+	all_equal('the rows are right');
+	all_current();
+};
+
 subtest 'An outage is longer than replp2p.keep_logs' => sub {
 	my @nodes = ($hq->nodes, map { $_->nodes } values %shop);
 	my sub logs_have { return scalar grep { (eval { slurp_file($_) } // '') =~ /while-away/ } map { glob $_->data_dir . '/replp2p/*/log/*/{,kept/}*' } @nodes }

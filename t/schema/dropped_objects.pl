@@ -187,7 +187,7 @@ my @naming = split /\n/, $g->sql('b', <<'SQL');
 SELECT relname FROM pg_class c JOIN pg_attribute ON attrelid = c.oid AND attname = 'relation'
 WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'r'
 	AND relname NOT IN ('conflict_history', 'failed_transactions', 'skipped_changes', 'join_tables', 'join_pieces', 'table_changes',
-		'owed_values', 'sent_values', 'closed_tables', 'led_sequences', 'void_steps', 'exemptions')
+		'owed_values', 'sent_values', 'closed_tables', 'led_sequences', 'void_steps', 'exemptions', 'silent_changes')
 ORDER BY 1
 SQL
 ok($g->eventually('b', "SELECT count(*) > 0 FROM replp2p.$_"), "$_ has a row") foreach @naming;

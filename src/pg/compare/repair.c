@@ -5,7 +5,8 @@
  *
  * Replicated changes never lead to different rows. So if two nodes have applied the same changes to
  * a key and have different rows, something else has changed one of them. The worker replaces the
- * row here by that of the donor, and sends nothing to other nodes.
+ * row here by that of the donor, and sends no row to other nodes. If the table has feeds, they
+ * compare it (tables/silent_changes.c).
  *
  * The worker replaces a row only if every transaction that has changed its key is stable, so that
  * all members have applied it. A large table is repaired piece by piece (differences.c). Let S be
@@ -88,6 +89,7 @@
 #include "support/wait.h"
 #include "tables/excluded.h"
 #include "tables/replica_identity.h"
+#include "tables/silent_changes.h"
 #include "transfer/altered.h"
 #include "transfer/changed_keys.h"
 #include "wal/barrier.h"
@@ -126,6 +128,7 @@ typedef struct Repair
 	RpDifference together[BATCH_KEYS]; /* the refused keys, to retry them in one transaction */
 	uint32 ntogether;
 	int64 rows;         /* repaired in this pass */
+	bool has_written;   /* this transaction has replaced rows */
 	bool has_displaced; /* this transaction has stored displaced rows */
 } Repair;
 
@@ -344,6 +347,7 @@ rows_write(Repair *repair, RpSentRows *sent, RpOpenRelation *open, RpLook *look,
 	if (repair->has_displaced)
 		rp_displacing_copy(repair->relid, sent->displacing);
 	repair->rows += rows;
+	repair->has_written = rows > 0;
 	LWLockAcquire(&repair->node->repair->job.lock, LW_EXCLUSIVE);
 	repair->node->repair->rows += rows;
 	LWLockRelease(&repair->node->repair->job.lock);
@@ -419,6 +423,8 @@ batch_write(Repair *repair, RpDifference *differences, uint32 n)
 	{
 		rp_relation_close(open);
 		rp_triggers_end();
+		if (repair->has_written)
+			rp_silent_change_note(repair->relid);
 		RP_CRASH_POINT("repair_before_commit");
 	}
 	return written;

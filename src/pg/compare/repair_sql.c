@@ -26,11 +26,9 @@
 #include "membership/setup.h"
 #include "node/subjects/repair_state.h"
 #include "node/workers/worker.h"
-#include "query/catalog.h"
 #include "server/query_snapshot.h"
 #include "support/error_text.h"
 #include "support/row_builder.h"
-#include "tables/feed_label.h"
 #include "tables/tables.h"
 
 PG_FUNCTION_INFO_V1(rp_repair);
@@ -155,27 +153,6 @@ error_flatten(RpJob *job)
 	job->detail[0] = '\0';
 }
 
-/* A repair writes no change log, so the feeds of the table do not learn of its rows. */
-static void
-feeds_warn(Oid relid)
-{
-	RpArg arg = rp_arg_oid(relid);
-	const char *partners =
-		rp_catalog_text("SELECT concat(string_agg(DISTINCT feed ->> 'partner', ', '))"
-						" FROM pg_seclabel, jsonb_array_elements("
-						"  CASE provider WHEN '" RP_FEED_PROVIDER "' THEN label::jsonb END) feed"
-						" WHERE (objoid = $1 OR objoid IN (SELECT pg_partition_ancestors($1)))"
-						" AND feed ->> 'direction' = 'send'",
-						&arg, 1);
-
-	if (partners[0] != '\0')
-		ereport(WARNING,
-				errmsg("partners do not get the repaired rows of table \"%s\": %s",
-					   get_rel_name(relid), partners),
-				errhint("When the table is right on all nodes, call replp2p.refresh_feed() for "
-						"each of them."));
-}
-
 /* Repair one table. Returns the number of rows that were written or deleted. */
 static int64
 repair_await(RpNode *node, Oid relid, const RpOther *donor, FunctionCallInfo fcinfo)
@@ -196,8 +173,6 @@ repair_await(RpNode *node, Oid relid, const RpOther *donor, FunctionCallInfo fci
 	complete = rp_job_finish(&repair->job, NULL);
 	if (released)
 		rp_query_snapshot_renew();
-	if (rows > 0)
-		feeds_warn(relid);
 	if (!complete)
 		ereport(ERROR, errcode(ERRCODE_ADMIN_SHUTDOWN),
 				errmsg("the worker that repairs table \"%s\" was ended", get_rel_name(relid)),

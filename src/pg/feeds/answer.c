@@ -2,11 +2,12 @@
  * answer.c
  *	  The sender's half of a round.
  *
- *	  1  Lock the tables that the request names, and that are sent to this partner.
+ *	  1  Get the outlines of the tables that the request names, and that are sent to this partner.
+ *		 One that cannot flow counts as not sent (outline.c).
  *	  2  Take a snapshot that covers the position (position.c).
  *	  3  Find the keys that have changed since the position (changes.c).
  *	  4  For these, and for the keys that the receiver asks for, send the row of the snapshot, or
- *		 that there is none. Add the piece of a comparison (comparison.c).
+ *		 that there is none. Add the pieces of comparisons (comparison.c), while they fit.
  *
  * Values never come from the logs, so conflicts are resolved already. Each row passes the filter
  * in read_rows.c. A key that the filter does not cover gets the same entry as a key without a row.
@@ -22,17 +23,21 @@
 #include "feeds/answer.h"
 #include "feeds/changes.h"
 #include "feeds/read_rows.h"
+#include "feeds/row_sum.h"
 #include "feeds/status.h"
 #include "membership/majority.h"
 #include "node/progress/progress.h"
 
 #define MAX_ASKS 10000
+/* The sums of a round read about so many bytes of rows. */
+#define SUMMED_BYTES (64 * 1024 * 1024)
 
-/* A table of the request. changes.table is NULL if the table is not sent. */
+/* A table of the request. */
 typedef struct Asked
 {
 	P2pFeedAsk ask;
 	P2pFeedPart part;
+	bool flows; /* it is sent, and the receiver takes it as it is */
 	RpTableChanges changes;
 	StringInfoData entries;
 	StringInfoData listed;
@@ -51,6 +56,9 @@ typedef struct Answering
 	Allowance changed;
 	Allowance waiting;
 	Allowance piece;
+	Allowance summed;
+	RpLockRoom room;
+	Snapshot snapshot;
 	MemoryContext row_memory;
 } Answering;
 
@@ -105,7 +113,9 @@ changed_answer(Answering *answering)
 
 		if (!allows(&answering->changed))
 		{
-			asked->changes = (RpTableChanges) {asked->changes.table, .compares = true};
+			asked->changes.set = NULL;
+			asked->changes.keys = NIL;
+			asked->changes.compares = true;
 			resetStringInfo(&asked->entries);
 			answering->changed = before;
 			return;
@@ -169,26 +179,78 @@ row_add(RpFeedTable *table, RpLeaf *leaf, void *arg)
 }
 
 static void
+rows_sum(Answering *answering, const P2pFeedSumAsk *ask)
+{
+	Asked *asked = answering->asked;
+	P2pFeedPart *part = &asked->part;
+	Allowance *summed = &answering->summed;
+	RpRowSum most = {(int64) Min(ask->rows, (uint64) summed->keys), summed->bytes};
+	RpRowSum sum;
+
+	part->cursor = ask->cursor;
+	sum = rp_feed_rows_sum(asked->changes.table, part->digest, &part->cursor, most);
+	part->checked = (uint64) sum.rows;
+	part->is_last = sum.is_last;
+	RP_WIRE_PUT(&asked->listed, p2p_put_u64, sum.sum);
+	summed->bytes -= sum.bytes;
+	summed->keys -= (int) sum.rows;
+}
+
+static bool
+asked_open(Answering *answering)
+{
+	return rp_changes_open(&answering->asked->changes, answering->snapshot, &answering->room);
+}
+
+static void
+piece_answer(Answering *answering)
+{
+	Asked *asked = answering->asked;
+	P2pFeedPart *part = &asked->part;
+	P2pFeedSumAsk sum;
+	bool sums = asked->ask.step == P2P_STEP_LIST && p2p_feed_sum_ask_read(asked->ask.piece, &sum);
+
+	if (!allows(sums ? &answering->summed : &answering->piece) || !asked_open(answering))
+		return;
+	part->step = sums ? P2P_STEP_SUM : asked->ask.step;
+	if (sums)
+		rows_sum(answering, &sum);
+	else if (part->step == P2P_STEP_CHECK)
+		keys_check(answering);
+	else
+	{
+		part->cursor = asked->ask.piece;
+		part->is_last = rp_feed_rows_walk(asked->changes.table, &part->cursor, row_add, answering);
+	}
+}
+
+static void
 table_answer(Answering *answering, Asked *asked)
 {
 	P2pFeedPart *part = &asked->part;
 
 	answering->asked = asked;
-	initStringInfo(&asked->entries);
-	initStringInfo(&asked->listed);
-	changed_answer(answering);
-	waiting_answer(answering);
-	part->step = allows(&answering->piece) ? asked->ask.step : P2P_STEP_NONE;
-	if (part->step == P2P_STEP_CHECK)
-		keys_check(answering);
-	else if (part->step != P2P_STEP_NONE)
+	if (asked->changes.keys != NIL || asked->ask.waiting.length > 0 ||
+		asked->ask.step != P2P_STEP_NONE)
 	{
-		part->cursor = asked->ask.piece;
-		part->is_last = rp_feed_rows_walk(asked->changes.table, &part->cursor, row_add, answering);
+		initStringInfo(&asked->entries);
+		initStringInfo(&asked->listed);
+		changed_answer(answering);
+		if (asked->ask.waiting.length > 0 && asked_open(answering))
+			waiting_answer(answering);
+		if (asked->ask.step != P2P_STEP_NONE)
+			piece_answer(answering);
 	}
 	part->compares = asked->changes.compares;
 	part->entries = rp_block_of(&asked->entries);
 	part->listed = rp_block_of(&asked->listed);
+}
+
+/* Return whether the receiver cannot take a table. It only wants to learn of a new definition. */
+static bool
+is_declined(const P2pFeedAsk *ask)
+{
+	return ask->ignored.length > 0 && ask->ignored.bytes[0] == P2P_USE_DECLINED;
 }
 
 /* Decode the tables of a request, and hash what determines which changes concern them. */
@@ -203,57 +265,60 @@ asks_read(const P2pFeedMessage *request, uint8 *hash, bool *is_busy)
 		Asked *asked = palloc0_object(Asked);
 
 		p2p_get_feed_ask(&r, &asked->ask);
-		if (list_length(asks) == MAX_ASKS)
+		if (list_length(asks) == MAX_ASKS || asked->ask.step == P2P_STEP_SUM)
 			rp_wire_refuse();
 		asked->part = (P2pFeedPart) {asked->ask.schema, asked->ask.table, P2P_PART_NOT_SENT};
 		rp_digest_add(hash, asked->ask.schema.bytes, asked->ask.schema.length);
 		rp_digest_add(hash, asked->ask.table.bytes, asked->ask.table.length);
 		rp_digest_add(hash, asked->ask.digest, sizeof(asked->ask.digest));
+		rp_digest_add(hash, &(bool) {is_declined(&asked->ask)}, sizeof(bool));
 		*is_busy |= asked->ask.step != P2P_STEP_NONE || asked->ask.waiting.length > 0;
 		asks = lappend(asks, asked);
 	}
 	return asks;
 }
 
-/* Open a table if it is sent, and choose the outcome of its part. */
+/* Choose the outcome of a table that has a feed. */
 static void
-asked_open(Asked *asked, const RpPartner *partner, const RpFeed *feed)
+outcome_choose(Asked *asked, const RpPartner *partner, const RpFeed *feed)
 {
-	RpFeedTable *table = feed != NULL ? rp_feed_table_open(feed, AccessShareLock) : NULL;
+	RpOutline outline = rp_outline(partner, feed, (P2pBlock) {NULL, 0});
 
-	asked->changes.table = table;
-	if (table == NULL)
+	if (outline.fault != 0)
 		return;
-	rp_feed_columns_choose(table);
-	rp_feed_table_digest(table, partner->id, asked->part.digest);
+	memcpy(asked->part.digest, outline.hashes.digest, P2P_FEED_DIGEST_SIZE);
 	if (memcmp(asked->part.digest, asked->ask.digest, P2P_FEED_DIGEST_SIZE) != 0)
 	{
 		asked->part.outcome = P2P_PART_DESCRIBED;
-		asked->part.columns = rp_feed_columns_describe(table);
+		asked->part.columns = outline.columns;
 		return;
 	}
-	asked->part.outcome = P2P_PART_ROWS;
-	if (asked->ask.ignored.length != (size_t) table->nsent)
+	if (!is_declined(&asked->ask) && asked->ask.ignored.length != outline.ignored.length)
 		rp_wire_refuse();
-	for (int i = 0; i < table->nsent; i++)
-		table->columns[i].is_ignored = asked->ask.ignored.bytes[i] != 0;
+	asked->part.outcome = P2P_PART_ROWS;
+	asked->flows = !is_declined(&asked->ask);
+	asked->changes = (RpTableChanges) {outline, asked->ask.ignored};
 }
 
+/* Step 1. */
 static void
-tables_open(RpNode *node, const RpPartner *partner, const List *asks)
+outcomes_choose(RpNode *node, const RpPartner *partner, const List *asks)
 {
-	List *unasked = list_copy(partner->feeds[RP_SEND]);
+	HTAB *feeds = rp_feeds_index(partner->feeds[RP_SEND]);
+	List *unreceived = NIL;
 	const ListCell *cell;
 
 	foreach(cell, asks)
 	{
 		Asked *asked = lfirst(cell);
-		const RpFeed *feed = rp_feed_find(unasked, asked->ask.schema, asked->ask.table);
+		const RpFeed *feed = rp_feeds_take(feeds, asked->ask.schema, asked->ask.table);
 
-		asked_open(asked, partner, feed);
-		unasked = list_delete_ptr(unasked, unconstify(RpFeed *, feed));
+		if (feed != NULL)
+			outcome_choose(asked, partner, feed);
+		if (asked->part.outcome == P2P_PART_ROWS && !asked->flows)
+			unreceived = lappend(unreceived, unconstify(RpFeed *, feed));
 	}
-	rp_feed_status_unasked(node, partner, unasked);
+	rp_feed_status_unasked(node, partner, list_concat(unreceived, rp_feeds_left(feeds)));
 }
 
 static void
@@ -277,6 +342,14 @@ has_digest(const P2pFeedAsk *ask)
 	return memcmp(ask->digest, none, sizeof(none)) != 0;
 }
 
+/* Return whether the receiver must learn that a table has another definition, or none. */
+static bool
+is_redefined(const Asked *asked)
+{
+	return asked->part.outcome == P2P_PART_DESCRIBED ||
+		   (asked->part.outcome == P2P_PART_NOT_SENT && has_digest(&asked->ask));
+}
+
 /* Fill in the parts, and the flags of the answer. */
 static void
 parts_make(RpNode *node, RpSpan *span, const List *asks, P2pFeedMessage *answer)
@@ -285,19 +358,21 @@ parts_make(RpNode *node, RpSpan *span, const List *asks, P2pFeedMessage *answer)
 						   {answer->budget, PG_INT32_MAX},
 						   {answer->budget / 4, RP_PIECE_KEYS},
 						   {answer->budget / 4, RP_PIECE_KEYS},
+						   {SUMMED_BYTES, RP_SUMMED_ROWS},
+						   rp_lock_room_of_pieces(),
+						   span->snapshot,
 						   AllocSetContextCreate(CurrentMemoryContext, "replp2p feed row",
 												 ALLOCSET_DEFAULT_SIZES)};
 	List *flowing = NIL;
+	bool needs_all = false;
 	const ListCell *cell;
 
 	foreach(cell, asks)
 	{
 		Asked *asked = lfirst(cell);
 
-		if (asked->part.outcome != P2P_PART_ROWS)
-			continue;
-		asked->changes.table->snapshot = span->snapshot;
-		flowing = lappend(flowing, &asked->changes);
+		if (asked->flows)
+			flowing = lappend(flowing, &asked->changes);
 	}
 	answer->has_changes = rp_changes_find(node, span, flowing, answer->budget);
 	foreach(cell, asks)
@@ -305,16 +380,14 @@ parts_make(RpNode *node, RpSpan *span, const List *asks, P2pFeedMessage *answer)
 		Asked *asked = lfirst(cell);
 		const P2pFeedPart *part = &asked->part;
 
-		if (part->outcome == P2P_PART_ROWS)
+		if (asked->flows)
 			table_answer(&answering, asked);
-		if (part->compares || part->outcome == P2P_PART_DESCRIBED ||
-			(part->outcome == P2P_PART_NOT_SENT && has_digest(&asked->ask)))
-		{
-			answer->has_changes = true;
-			rp_span_need_all(span);
-		}
+		needs_all |= part->compares || is_redefined(asked);
 		answer->is_empty &= part->entries.length == 0 && part->step == P2P_STEP_NONE;
 	}
+	if (needs_all)
+		rp_span_need_all(span);
+	answer->has_changes |= needs_all;
 	answer->is_empty &= !answer->has_changes;
 }
 
@@ -335,20 +408,18 @@ is_unchanged(RpNode *node, const P2pFeedPosition *position)
 	return node->progress->displaced == RP_DISPLACED_NONE;
 }
 
-/* The parts of an answer without any entries. Each table has the outcome of the last answer. */
-static void
-parts_repeat(const List *asks)
+/* A table can get or lose a fault on this node alone, without a transaction in a log. */
+static bool
+any_is_redefined(const List *asks)
 {
 	const ListCell *cell;
 
 	foreach(cell, asks)
 	{
-		Asked *asked = lfirst(cell);
-
-		memcpy(asked->part.digest, asked->ask.digest, P2P_FEED_DIGEST_SIZE);
-		if (has_digest(&asked->ask))
-			asked->part.outcome = P2P_PART_ROWS;
+		if (is_redefined(lfirst(cell)))
+			return true;
 	}
+	return false;
 }
 
 static P2pFeedMessage
@@ -361,19 +432,17 @@ refusal_of(RpNode *node, P2pFeedReason reason)
 												  rp_member_name(node, RP_SELF)));
 }
 
-/* Steps 1 to 4. Sets last->position unless the round is refused. */
+/* Steps 2 to 4. Sets last->position unless the round is refused. */
 static P2pFeedReason
-round_run(RpNode *node, const char *partner, const List *asks, const P2pFeedPosition *asked,
+round_run(RpNode *node, uint64 definitions_hash, const List *asks, const P2pFeedPosition *asked,
 		  RpLastAnswer *last, P2pFeedMessage *answer)
 {
-	const RpFeedDefinitions *definitions = rp_feed_definitions();
 	RpSpan *span = palloc0_object(RpSpan);
 	P2pFeedReason reason;
 
-	tables_open(node, rp_partner_required(definitions, partner), asks);
 	reason = rp_span_begin(span, node, asked, &last->position);
 	/* a row that was written under a narrower filter must not leave under the former one */
-	if (rp_feed_definitions()->hash != definitions->hash)
+	if (rp_feed_definitions()->hash != definitions_hash)
 		ereport(ERROR, errcode(RP_FEED_ELSEWHERE),
 				errmsg("the definitions of feeds have changed during the round"));
 	if (reason == P2P_FEED_FINE)
@@ -412,6 +481,7 @@ rp_feed_answer(RpNode *node, const char *partner, const P2pFeedMessage *request,
 	const List *asks = asks_read(request, hash, &is_busy);
 	bool continues =
 		asked != NULL && !last->has_changes && memcmp(hash, last->asked, sizeof(hash)) == 0;
+	const RpFeedDefinitions *definitions = rp_feed_definitions();
 	P2pFeedReason reason = P2P_FEED_FINE;
 
 	rp_sender_required(node);
@@ -420,10 +490,11 @@ rp_feed_answer(RpNode *node, const char *partner, const P2pFeedMessage *request,
 	else if (asked != NULL && p2p_feed_position_read(request->position, asked) != P2P_OK)
 		rp_wire_refuse();
 	last->has_changes = true; /* in case of an ERROR */
-	if (continues && last->is_quiet && !is_busy && is_unchanged(node, asked))
-		parts_repeat(asks);
-	else
-		reason = round_run(node, partner, asks, asked, last, &answer);
+	rp_outlines_begin(definitions);
+	outcomes_choose(node, rp_partner_required(definitions, partner), asks);
+	if (!continues || !last->is_quiet || is_busy || any_is_redefined(asks) ||
+		!is_unchanged(node, asked))
+		reason = round_run(node, definitions->hash, asks, asked, last, &answer);
 	if (reason != P2P_FEED_FINE)
 		return refusal_of(node, reason);
 	last->has_changes = answer.has_changes;

@@ -26,7 +26,7 @@ typedef struct RpLastAnswer
 
 /*
  * Return the ANSWER to a partner's request, or a REFUSAL, in CurrentMemoryContext. Call this in a
- * transaction with the settings of rp_settings_pin(). ERROR if a table cannot be sent.
+ * transaction with the settings of rp_settings_pin(). A table that cannot flow is NOT_SENT.
  */
 P2pFeedMessage rp_feed_answer(RpNode *node, const char *partner, const P2pFeedMessage *request,
 							  RpLastAnswer *last);

@@ -9,12 +9,14 @@
  *	  - a displaced row can come back (conflict/displaced_follow.c);
  *	  - apply can merge the row of a local client again (conflict/tracked_follow.c).
  *
- * If keys cannot describe the changes of a table, or are too many, the table is compared.
+ * If keys cannot describe the changes of a table, or are too many, the table is compared. A table
+ * is opened at its first change. It is also compared if too many others are open by then.
  */
 #include "postgres.h"
 
 #include "executor/executor.h"
 #include "utils/builtins.h"
+#include "utils/inval.h"
 #include "utils/lsyscache.h"
 
 #include "conflict/handlers_catalog.h"
@@ -28,6 +30,7 @@
 #include "support/monotonic.h"
 #include "tables/replica_identity.h"
 #include "tables/replicated.h"
+#include "tables/silent_changes.h"
 #include "transfer/changed_keys.h"
 
 #define MAX_KEYS 100000
@@ -43,20 +46,32 @@ typedef struct SentLeaf
 	bool is_tracked;
 } SentLeaf;
 
+/* The sent tables that have a name, or a partition with it. */
+typedef struct NamedTables
+{
+	NameData name; /* hash key */
+	List *tables;
+} NamedTables;
+
 typedef struct Search
 {
 	RpNode *node;
 	List *tables;
 	HTAB *leaves; /* of SentLeaf */
+	HTAB *names;  /* of NamedTables; NULL until a command needs it */
+	Snapshot snapshot;
+	RpLockRoom room;
 	MemoryContext memory;
 	Oid schema_log;
 	Oid handler_log;
+	Oid notifications;
 	int64 bytes_left;
 	int keys_left;
 	int64 until_us;
 	uint64 nitems;
 	P2pFeedOrigin *origin; /* whose log is read */
 	bool has_changes;
+	bool compares_all;
 } Search;
 
 /* The argument of command_parse(). */
@@ -81,6 +96,37 @@ bool
 rp_changes_have(const RpTableChanges *changes, P2pBlock key)
 {
 	return changes->set != NULL && set_search(changes->set, key, HASH_FIND, NULL) != NULL;
+}
+
+bool
+rp_changes_open(RpTableChanges *changes, Snapshot snapshot, RpLockRoom *room)
+{
+	if (changes->table != NULL || changes->is_altered ||
+		!rp_lock_room_take(room, &changes->outline))
+		return changes->table != NULL;
+	changes->table = rp_outline_open(&changes->outline);
+	if (changes->table == NULL)
+	{
+		changes->is_altered = changes->compares = true;
+		return false;
+	}
+	Assert(changes->ignored.length == (size_t) changes->table->nsent);
+	changes->table->snapshot = snapshot;
+	for (int i = 0; i < changes->table->nsent; i++)
+		changes->table->columns[i].is_ignored = changes->ignored.bytes[i] != P2P_USE_WANTED;
+	return true;
+}
+
+/* Open the table of a leaf that has a change. If that fails, the table is compared. */
+static bool
+sent_open(Search *search, const SentLeaf *sent)
+{
+	MemoryContext old = MemoryContextSwitchTo(search->memory);
+	bool is_open = rp_changes_open(sent->changes, search->snapshot, &search->room);
+
+	MemoryContextSwitchTo(old);
+	sent->changes->compares |= !is_open;
+	return is_open;
 }
 
 static void
@@ -134,11 +180,7 @@ key_add(Search *search, const SentLeaf *sent, TupleTableSlot *row, bool is_unset
 static bool
 all_compare(Search *search)
 {
-	ListCell *cell;
-
-	foreach(cell, search->tables)
-		((RpTableChanges *) lfirst(cell))->compares = true;
-	return true;
+	return search->compares_all = true;
 }
 
 /* Callback of rp_attempt_catch_lasting(). */
@@ -150,28 +192,78 @@ command_parse(void *arg)
 	command->statement = rp_command_parse(command->text)->stmt;
 }
 
-/* The search_path of the command is not worth the trouble: a needless comparison does no harm. */
-static bool
-table_has_name(const RpFeedTable *table, const char *name)
+static NamedTables *
+names_search(const Search *search, const char *name, HASHACTION action)
 {
+	NameData key;
+	bool found;
+	NamedTables *named;
+
+	namestrcpy(&key, name);
+	named = hash_search(search->names, &key, action, &found);
+	if (named != NULL && !found)
+		named->tables = NIL;
+	return named;
+}
+
+static void
+name_add(const Search *search, Oid relid, RpTableChanges *changes)
+{
+	const char *name = get_rel_name(relid);
+	NamedTables *named = name != NULL ? names_search(search, name, HASH_ENTER) : NULL;
+
+	if (named != NULL)
+		named->tables = lappend(named->tables, changes);
+}
+
+static void
+names_index(Search *search)
+{
+	MemoryContext old = MemoryContextSwitchTo(search->memory);
+	const ListCell *cell;
+	const ListCell *leaf;
+
+	search->names = rp_hash_make("replp2p names of sent tables", search->memory, 16,
+								 sizeof(NameData), sizeof(NamedTables));
+	foreach(cell, search->tables)
+	{
+		RpTableChanges *changes = lfirst(cell);
+
+		name_add(search, changes->outline.feed->table, changes);
+		foreach(leaf, changes->outline.leaves)
+			name_add(search, lfirst_oid(leaf), changes);
+	}
+	MemoryContextSwitchTo(old);
+}
+
+/*
+ * Let the tables with a name be compared, and return whether there are any. The schema is not worth
+ * the trouble: a needless comparison does no harm.
+ */
+static bool
+named_compare(Search *search, const char *name)
+{
+	const NamedTables *named;
 	const ListCell *cell;
 
-	foreach(cell, table->leaves)
-	{
-		if (strcmp(RelationGetRelationName(((RpLeaf *) lfirst(cell))->rel), name) == 0)
-			return true;
-	}
-	return strcmp(RelationGetRelationName(table->rel), name) == 0;
+	if (search->names == NULL)
+		names_index(search);
+	if ((named = names_search(search, name, HASH_FIND)) == NULL)
+		return false;
+	foreach(cell, named->tables)
+		((RpTableChanges *) lfirst(cell))->compares = true;
+	return true;
 }
 
 /* Return the relations whose rows a command may change, although their digest stays the same. */
 static List *
 relations_altered(Node *statement)
 {
+	/* a dump restores a dropped table together with its feeds */
 	if (IsA(statement, CreateStmt))
 		return ((CreateStmt *) statement)->partbound != NULL
 				   ? ((CreateStmt *) statement)->inhRelations
-				   : NIL;
+				   : list_make1(((CreateStmt *) statement)->relation);
 	return IsA(statement, AlterTableStmt) || IsA(statement, RenameStmt)
 			   ? rp_command_relations(statement)
 			   : NIL;
@@ -195,7 +287,6 @@ command_note(Search *search, const RpPassItem *item)
 	LoggedCommand command;
 	bool concerns = false;
 	ListCell *name;
-	ListCell *cell;
 
 	if (row == NULL || row->tts_isnull[a])
 		return all_compare(search);
@@ -205,14 +296,23 @@ command_note(Search *search, const RpPassItem *item)
 	if (!rp_attempt_catch_lasting(command_parse, &command) || alters_values(command.statement))
 		return all_compare(search);
 	foreach(name, relations_altered(command.statement))
-		foreach(cell, search->tables)
-		{
-			RpTableChanges *changes = lfirst(cell);
-
-			if (table_has_name(changes->table, lfirst_node(RangeVar, name)->relname))
-				concerns = changes->compares = true;
-		}
+		concerns |= named_compare(search, lfirst_node(RangeVar, name)->relname);
 	return concerns;
+}
+
+/* Let the tables be compared whose silent change a member announces. Returns whether there are any.
+ */
+static bool
+notification_note(Search *search, const RpPassItem *item)
+{
+	TupleTableSlot *row = rp_pass_row(item, item->new_values);
+	const char *name;
+
+	if (row == NULL || row->tts_isnull[0] || row->tts_isnull[1] ||
+		strcmp(TextDatumGetCString(row->tts_values[0]), RP_SILENT_CHANGE_CHANNEL) != 0)
+		return false;
+	name = TextDatumGetCString(row->tts_values[1]);
+	return name[0] == '\0' ? all_compare(search) : named_compare(search, name);
 }
 
 /* Note a change of one table. Returns whether it concerns the partner. */
@@ -229,11 +329,13 @@ table_note(Search *search, const RpPassItem *item, RpPassTable *table)
 		return !item->is_led && search->node->nmembers > 1 && all_compare(search);
 	if (relid == search->schema_log && item->tag == P2P_TAG_INSERT)
 		return command_note(search, item);
+	if (relid == search->notifications && item->tag == P2P_TAG_INSERT)
+		return notification_note(search, item);
 	if (relid == search->handler_log)
 		return all_compare(search);
 	if (sent == NULL)
 		return false;
-	if (item->tag == P2P_TAG_TRUNCATE || item->tag == P2P_TAG_VALUES ||
+	if (item->tag == P2P_TAG_TRUNCATE || item->tag == P2P_TAG_VALUES || !sent_open(search, sent) ||
 		!rp_pass_keys(item, NULL, &keys))
 		return sent->changes->compares = true;
 	concerns = (keys.moved || keys.new == NULL) && key_add(search, sent, keys.old, false);
@@ -285,7 +387,8 @@ unmerged_visit(const RpPassItem *item, void *arg)
 	const SentLeaf *sent = hash_search(search->leaves, &relid, HASH_FIND, NULL);
 	RpPassKeys keys;
 
-	if (sent != NULL && sent->is_tracked && rp_pass_keys(item, NULL, &keys))
+	if (sent != NULL && sent->is_tracked && sent_open(search, sent) &&
+		rp_pass_keys(item, NULL, &keys))
 		(void) key_add(search, sent, keys.new, true);
 	return true;
 }
@@ -331,7 +434,7 @@ displaced_add(Search *search, const RpSpan *span)
 		Relation rel;
 		TupleTableSlot *key;
 
-		if (sent == NULL)
+		if (sent == NULL || !sent_open(search, sent))
 			continue;
 		rel = ((RpLeaf *) list_nth(sent->changes->table->leaves, sent->number))->rel;
 		key = MakeSingleTupleTableSlot(RelationGetDescr(rel), &TTSOpsVirtual);
@@ -352,17 +455,15 @@ leaves_index(const List *tables)
 	const ListCell *leaf;
 
 	foreach(changes, tables)
-		foreach(leaf, ((RpTableChanges *) lfirst(changes))->table->leaves)
+		foreach(leaf, ((RpTableChanges *) lfirst(changes))->outline.leaves)
 		{
-			Oid relid = RelationGetRelid(((RpLeaf *) lfirst(leaf))->rel);
 			bool found;
-			SentLeaf *sent = hash_search(leaves, &relid, HASH_ENTER, &found);
+			SentLeaf *sent = hash_search(leaves, &lfirst_oid(leaf), HASH_ENTER, &found);
 
+			/* it was attached after its outline was made */
 			if (found)
-				ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-						errmsg("table \"%s\" is sent twice", get_rel_name(relid)),
-						errhint("Send either the partition or its partitioned table."));
-			*sent = (SentLeaf) {relid, lfirst(changes), foreach_current_index(leaf)};
+				sent->changes->compares = true;
+			*sent = (SentLeaf) {lfirst_oid(leaf), lfirst(changes), foreach_current_index(leaf)};
 		}
 	return leaves;
 }
@@ -373,18 +474,31 @@ rp_changes_find(RpNode *node, RpSpan *span, List *tables, uint32 budget)
 	Search search = {.node = node,
 					 .tables = tables,
 					 .leaves = leaves_index(tables),
+					 .snapshot = span->snapshot,
+					 .room = rp_lock_room_of_changes(),
 					 .memory = CurrentMemoryContext,
 					 .schema_log = rp_catalog_table(RP_SCHEMA_LOG),
 					 .handler_log = rp_catalog_table(RP_HANDLER_LOG),
+					 .notifications = rp_catalog_table(RP_SENT_NOTIFICATIONS),
 					 .bytes_left = budget,
 					 .keys_left = MAX_KEYS,
 					 .until_us = rp_monotonic_us() + MAX_READING_US};
+	const ListCell *cell;
 
 	if (tables == NIL)
 		return false;
 	displaced_add(&search, span);
 	unmerged_add(&search, span);
 	if (span->is_incomplete || !logs_read(&search, span))
-		return all_compare(&search);
+		search.has_changes = all_compare(&search);
+	/* the snapshot may see a schema change that the outlines do not show */
+	AcceptInvalidationMessages();
+	foreach(cell, tables)
+	{
+		RpTableChanges *changes = lfirst(cell);
+
+		changes->is_altered |= changes->table == NULL && !rp_outline_holds(&changes->outline);
+		changes->compares |= changes->is_altered || search.compares_all;
+	}
 	return search.has_changes;
 }

@@ -9,8 +9,8 @@
 
 #include "utils/hsearch.h"
 
+#include "feeds/outline.h"
 #include "feeds/position.h"
-#include "feeds/table.h"
 
 typedef struct RpChangedKey
 {
@@ -23,10 +23,13 @@ typedef struct RpChangedKey
 /* The changes of one sent table. */
 typedef struct RpTableChanges
 {
-	RpFeedTable *table;
-	HTAB *set;     /* of RpChangedKey; NULL while there is none */
-	List *keys;    /* its entries, in the order of their first change */
-	bool compares; /* some changes are not among the keys */
+	RpOutline outline;
+	P2pBlock ignored;   /* as in P2pFeedAsk */
+	RpFeedTable *table; /* NULL until the round needs it */
+	bool is_altered;    /* since its outline, so the snapshot must not read it */
+	HTAB *set;          /* of RpChangedKey; NULL while there is none */
+	List *keys;         /* its entries, in the order of their first change */
+	bool compares;      /* some changes are not among the keys */
 } RpTableChanges;
 
 /*
@@ -35,6 +38,11 @@ typedef struct RpTableChanges
  * together. Returns whether the logs have a transaction that concerns one of the tables.
  */
 bool rp_changes_find(RpNode *node, RpSpan *span, List *tables, uint32 budget);
+/*
+ * Open changes->table for a snapshot, unless it is open. Returns false if there is no room for its
+ * locks, or if it was altered meanwhile. In the second case, the table is compared.
+ */
+bool rp_changes_open(RpTableChanges *changes, Snapshot snapshot, RpLockRoom *room);
 /* Return whether a key is among the changes of a table. */
 bool rp_changes_have(const RpTableChanges *changes, P2pBlock key);
 

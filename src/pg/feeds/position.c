@@ -10,6 +10,8 @@
  *	  berlin 125, oslo 45		it reads berlin's log from 121 to 125
  *	  berlin 110, oslo 45		on oslo: it is behind, so the shop asks another member
  *								on berlin: it was restored, and the shop may have the only copy
+ *
+ * Where the logs no longer reach the position, transfer/landmarks.c tells whether it is lost.
  */
 #include "postgres.h"
 
@@ -23,8 +25,8 @@
 #include "node/progress/progress.h"
 #include "node/progress/released.h"
 #include "node/status/faults.h"
-#include "query/catalog.h"
 #include "support/monotonic.h"
+#include "transfer/landmarks.h"
 #include "transfer/snapshot.h"
 #include "versions/log_pass.h"
 
@@ -40,23 +42,6 @@ rp_sender_required(RpNode *node)
 		ereport(ERROR, errcode(RP_FEED_ELSEWHERE),
 				errmsg("node \"%s\" cannot serve its tables now", rp_member_name(node, RP_SELF)),
 				errhint("See replp2p.health() on that node."));
-}
-
-/* restore_group() keeps the id of the group, but creates it with another origin. */
-static void
-lineage_read(P2pId *lineage)
-{
-	static RpStatement query = {"SELECT substr(sha256(group_id || subject_id"
-								" || int4send(subject_epoch)), 1, 16)"
-								" FROM replp2p.local_node, replp2p.membership WHERE change = 'c'",
-								SPI_OK_SELECT};
-	RpCatalog catalog;
-
-	rp_catalog_open(&catalog);
-	if (rp_statement_run(&query, NULL, 0) != 1)
-		elog(ERROR, "the membership log does not have one creation of the group");
-	rp_column_bytes(0, 1, lineage, sizeof(*lineage));
-	rp_catalog_close(&catalog);
 }
 
 static uint32
@@ -148,6 +133,9 @@ origin_judge(RpSpan *span, RpNode *node, const P2pFeedOrigin *entry, const P2pFe
 		facts.read = stamp_of(node, known, &entry->origin, entry->read.seq);
 	if (facts.seen >= entry->needed.seq && (facts.read == 0 || facts.read != entry->read.stamp))
 		facts.needed = stamp_of(node, known, &entry->origin, entry->needed.seq);
+	if (facts.needed == 0 && (facts.read == 0 || facts.read != entry->read.stamp) &&
+		rp_landmarks_contradict(&entry->origin, entry->needed))
+		return P2P_FEED_LOST;
 	reason = p2p_feed_judge(entry, &facts, &after_seq);
 	(void) p2p_vector_set(&span->after, &entry->origin, after_seq);
 	return reason;
@@ -182,13 +170,17 @@ rp_span_begin(RpSpan *span, RpNode *node, const P2pFeedPosition *asked,
 {
 	P2pFeedReason reason = P2P_FEED_FINE;
 
-	lineage_read(&span->position.lineage);
+	rp_lineage_read(&span->position.lineage);
 	if (asked != NULL)
 		position_await(node, asked);
 	snapshot_take(span, node);
 	rp_sender_required(node);
 	if (asked != NULL && p2p_id_compare(&asked->lineage, &span->position.lineage) != 0)
-		return P2P_FEED_OTHER_GROUP;
+	{
+		if (!rp_landmarks_cover(asked))
+			return P2P_FEED_OTHER_GROUP;
+		asked = NULL;
+	}
 	p2p_vector_clear(&span->after);
 	for (uint32 i = 0; asked != NULL && i < asked->count; i++)
 	{

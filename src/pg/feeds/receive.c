@@ -9,6 +9,7 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "utils/snapmgr.h"
@@ -30,13 +31,15 @@
 /* A held row can displace another one, which may be referenced in turn. */
 #define MAX_ATTEMPTS 10
 
-/* A part of the answer. The last two fields belong to one attempt. */
+/* A part of the answer. The fields from `feed` on belong to one attempt. */
 typedef struct ReceivedPart
 {
 	P2pFeedPart part;
-	List *rows; /* RpReceivedRow * */
-	RpFeedTable *table;
+	List *rows;         /* RpReceivedRow * */
+	const RpFeed *feed; /* NULL if the table is not received */
 	RpReceivedTable *state;
+	RpOutline outline;
+	RpFeedTable *table; /* NULL until the round needs it */
 } ReceivedPart;
 
 typedef struct Receiving
@@ -110,43 +113,90 @@ table_context(void *table)
 	errcontext("received table \"%s\"", RelationGetRelationName(((RpFeedTable *) table)->rel));
 }
 
-/* Replace the state of a table that the sender has described, or does not send. */
+pg_noreturn static void
+alteration_refuse(void)
+{
+	ereport(ERROR, errcode(RP_FEED_ELSEWHERE), errmsg("a table was altered during the round"));
+}
+
+static void
+received_open(ReceivedPart *received)
+{
+	if (received->table == NULL && (received->table = rp_outline_open(&received->outline)) == NULL)
+		alteration_refuse();
+	received->table->snapshot = SnapshotSelf;
+}
+
+/* ERROR unless a description can be stored, and be read by the views. */
+static void
+description_check(P2pBlock columns)
+{
+	int n = 0;
+
+	for (P2pReader r = rp_block_reader(columns); rp_wire_continues(&r); n++)
+	{
+		P2pFeedColumn column;
+
+		p2p_get_feed_column(&r, &column);
+		pfree(rp_wire_string(column.name));
+		if (n == MaxHeapAttributeNumber)
+			rp_wire_refuse();
+	}
+	if (n == 0)
+		rp_wire_refuse();
+}
+
+/*
+ * Replace the state of a table that the sender has described, or does not send. If the description
+ * does not fit, the table keeps it in the phase NOT_SENT.
+ */
 static void
 table_restart(const RpPartner *partner, ReceivedPart *received, int64 round)
 {
 	const P2pFeedPart *part = &received->part;
 	RpReceivedTable *state = received->state;
 
-	if (part->outcome == P2P_PART_NOT_SENT && state->phase == RP_PHASE_NOT_SENT && !state->is_dirty)
+	if (part->outcome == P2P_PART_NOT_SENT && state->columns.length == 0 && !state->is_dirty)
 		return;
-	*state =
-		(RpReceivedTable) {part->schema, part->table, .phase = RP_PHASE_NOT_SENT, .is_dirty = true};
-	rp_waiting_clear(partner->id, state);
+	if (state->phase != RP_PHASE_NOT_SENT)
+		rp_waiting_clear(partner->id, state);
+	*state = (RpReceivedTable) {part->schema, part->table, .phase = RP_PHASE_NOT_SENT,
+								.is_dirty = true, .is_answered = true};
 	if (part->outcome == P2P_PART_NOT_SENT)
 		return;
-	rp_feed_columns_match(received->table, part->columns);
+	description_check(part->columns);
 	memcpy(state->digest, part->digest, sizeof(state->digest));
 	state->columns = part->columns;
-	state->own = rp_own_digest(received->table);
+	received->outline = rp_outline(partner, received->feed, part->columns);
+	if (received->outline.fault == ERRCODE_PROTOCOL_VIOLATION)
+		rp_wire_refuse();
+	if (received->outline.fault != 0)
+		return;
+	state->own = rp_own_digest(&received->outline);
 	rp_feed_comparison_start(state, round);
 }
 
-/* Match the columns as in the request. ERROR if the table has been altered since. */
-static void
-table_resume(ReceivedPart *received)
+/* Returns false if the request has declined the table. ERROR if it has been altered since. */
+static bool
+table_resume(const RpPartner *partner, ReceivedPart *received)
 {
 	RpReceivedTable *state = received->state;
 	RpOwnDigest own;
 
-	if (state->phase == RP_PHASE_NOT_SENT ||
+	if (state->columns.length == 0 ||
 		memcmp(received->part.digest, state->digest, sizeof(state->digest)) != 0)
 		rp_wire_refuse();
-	rp_feed_columns_match(received->table, state->columns);
-	own = rp_own_digest(received->table);
+	if (state->phase == RP_PHASE_NOT_SENT)
+		return false;
+	received->outline = rp_outline(partner, received->feed, state->columns);
+	if (received->outline.fault != 0)
+		alteration_refuse();
+	own = rp_own_digest(&received->outline);
 	if (!rp_own_digests_agree(&own, &state->own))
-		ereport(ERROR, errcode(RP_FEED_ELSEWHERE), errmsg("a table was altered during the round"));
+		alteration_refuse();
 	state->is_dirty |= memcmp(&own, &state->own, sizeof(own)) != 0;
 	state->own = own;
+	return true;
 }
 
 /* Returns whether the table of waiting keys has changed. */
@@ -176,36 +226,53 @@ waiting_update(const RpPartner *partner, const ReceivedPart *received)
 }
 
 static void
-part_write(RpRoundWrites *writes, ReceivedPart *received, int64 round)
+entries_write(RpRoundWrites *writes, ReceivedPart *received)
 {
-	ErrorContextCallback context = {error_context_stack, table_context, received->table};
+	ErrorContextCallback context = {error_context_stack, table_context};
 
+	received_open(received);
+	context.arg = received->table;
 	error_context_stack = &context;
-	received->table->snapshot = SnapshotSelf;
-	if (received->part.outcome != P2P_PART_ROWS)
-		table_restart(writes->partner, received, round);
-	else
-	{
-		table_resume(received);
-		if (received->rows != NIL)
-			rp_received_rows_write(writes, received->table, received->rows);
-		writes->has_written |= waiting_update(writes->partner, received);
-		rp_feed_comparison_follow(received->state, received->table, &received->part);
-		if (received->part.compares)
-			rp_feed_comparison_start(received->state, round);
-	}
+	if (received->rows != NIL)
+		rp_received_rows_write(writes, received->table, received->rows);
+	writes->has_written |= waiting_update(writes->partner, received);
+	rp_feed_comparison_follow(received->state, received->table, &received->part);
 	error_context_stack = context.previous;
 }
 
+/* The sender can have a larger lock table. A table without room for its locks misses its changes.
+ */
+static void
+part_write(RpRoundWrites *writes, ReceivedPart *received, RpLockRoom *room, int64 round)
+{
+	const P2pFeedPart *part = &received->part;
+	bool has_work = received->rows != NIL || part->step != P2P_STEP_NONE;
+	bool is_written;
+
+	if (part->outcome != P2P_PART_ROWS)
+	{
+		table_restart(writes->partner, received, round);
+		return;
+	}
+	if (!table_resume(writes->partner, received))
+		return;
+	is_written = has_work && rp_lock_room_take(room, &received->outline);
+	if (is_written)
+		entries_write(writes, received);
+	if (part->compares || (received->rows != NIL && !is_written))
+		rp_feed_comparison_start(received->state, round);
+}
+
 /*
- * Open the tables that are still received, and leave only their states in state->tables.
- * Returns the other states. A table that an answer leaves out has missed its changes.
+ * Find the feeds of the parts, and leave only their states in state->tables. Returns the other
+ * states. A table that an answer leaves out has missed its changes.
  */
 static List *
-parts_open(const RpPartner *partner, const List *parts, RpReceiverState *state)
+parts_match(const RpPartner *partner, const List *parts, RpReceiverState *state)
 {
-	List *feeds = list_copy(partner->feeds[RP_RECEIVE]);
-	List *others = state->tables;
+	HTAB *feeds = rp_feeds_index(partner->feeds[RP_RECEIVE]);
+	const List *stored = state->tables;
+	List *others = NIL;
 	const ListCell *cell;
 
 	state->tables = NIL;
@@ -213,44 +280,69 @@ parts_open(const RpPartner *partner, const List *parts, RpReceiverState *state)
 	{
 		ReceivedPart *received = lfirst(cell);
 		const P2pFeedPart *part = &received->part;
-		const RpFeed *feed = rp_feed_find(feeds, part->schema, part->table);
 
-		received->table = feed != NULL ? rp_feed_table_open(feed, AccessShareLock) : NULL;
-		received->state = NULL;
-		if (received->table == NULL)
+		received->table = NULL;
+		received->feed = rp_feeds_take(feeds, part->schema, part->table);
+		if (received->feed == NULL)
 			continue;
-		feeds = list_delete_ptr(feeds, unconstify(RpFeed *, feed));
-		received->state = rp_received_table_find(others, part->schema, part->table);
-		others = list_delete_ptr(others, received->state);
+		received->state = rp_received_table_find(stored, part->schema, part->table);
 		if (received->state == NULL)
 		{
 			received->state = palloc_object(RpReceivedTable);
 			*received->state = (RpReceivedTable) {.phase = RP_PHASE_NOT_SENT, .is_dirty = true};
 		}
+		received->state->is_answered = true;
 		state->tables = lappend(state->tables, received->state);
+	}
+	foreach(cell, stored)
+	{
+		if (!((RpReceivedTable *) lfirst(cell))->is_answered)
+			others = lappend(others, lfirst(cell));
 	}
 	return others;
 }
 
-/* Prepare the next piece. A comparison that has ended makes way for the next one. */
-static void
-comparisons_prepare(const Receiving *receiving, const RpReceiverState *state)
+static int
+turns_compare(const ListCell *a, const ListCell *b)
 {
-	RpReceivedTable *prepared = NULL;
-	RpReceivedTable *next;
+	return rp_feed_comparisons_order(((ReceivedPart *) lfirst(a))->state,
+									 ((ReceivedPart *) lfirst(b))->state);
+}
+
+/* End the comparisons that are complete, and prepare the pieces that the next round has room for.
+ */
+static void
+comparisons_prepare(const Receiving *receiving, int64 round)
+{
+	RpLockRoom locks = rp_lock_room_of_pieces();
+	RpKeyRoom keys = rp_key_room(receiving->reply->budget);
+	List *compared = NIL;
 	const ListCell *cell;
 
-	while ((next = rp_feed_comparison_next(state->tables)) != NULL && next != prepared)
+	foreach(cell, receiving->parts)
 	{
-		foreach(cell, receiving->parts)
-		{
-			ReceivedPart *received = lfirst(cell);
+		ReceivedPart *received = lfirst(cell);
 
-			if (received->state == next)
-				rp_feed_comparison_prepare(next, received->table, receiving->reply->budget,
-										   state->round);
-		}
-		prepared = next;
+		if (received->feed == NULL)
+			continue;
+		rp_feed_comparison_finish(received->state, round);
+		if (rp_is_compared(received->state))
+			compared = lappend(compared, received);
+	}
+	list_sort(compared, turns_compare);
+	foreach(cell, compared)
+	{
+		ReceivedPart *received = lfirst(cell);
+		RpReceivedTable *state = received->state;
+
+		if (!rp_key_room_is_left(&keys) || !rp_lock_room_take(&locks, &received->outline))
+			break;
+		keys.bytes -= (int64) state->keys.length;
+		if (rp_feed_comparison_step(state) != P2P_STEP_NONE)
+			continue;
+		received_open(received);
+		rp_feed_comparison_prepare(state, received->table, &keys);
+		rp_feed_comparison_finish(state, round);
 	}
 }
 
@@ -271,31 +363,31 @@ answer_write(Receiving *receiving, const RpPartner *partner, RpReceiverState *st
 {
 	const P2pFeedMessage *answer = receiving->reply;
 	RpRoundWrites writes = {partner};
+	RpLockRoom room = {rp_lock_room_of_changes().left + 2 * rp_lock_room_of_pieces().left};
 	const List *dropped;
 	const ListCell *cell;
 	bool is_news;
 
 	if (receiving->parts == NIL)
 		receiving->parts = parts_decode(answer->tables);
-	dropped = parts_open(partner, receiving->parts, state);
+	dropped = parts_match(partner, receiving->parts, state);
 	foreach(cell, receiving->parts)
 	{
-		if (((ReceivedPart *) lfirst(cell))->table != NULL)
-			part_write(&writes, lfirst(cell), state->round);
+		if (((ReceivedPart *) lfirst(cell))->feed != NULL)
+			part_write(&writes, lfirst(cell), &room, state->round);
 	}
 	references_check(receiving, &writes);
 	rp_triggers_end();
-	comparisons_prepare(receiving, state);
+	comparisons_prepare(receiving, state->round);
 	is_news = writes.has_written || answer->has_changes || receiving->ticket->is_old ||
 			  dropped != NIL || state->stopped != P2P_FEED_FINE;
 	foreach(cell, receiving->parts)
 	{
 		ReceivedPart *received = lfirst(cell);
 
-		if (received->table == NULL)
-			continue;
-		is_news |= received->state->is_dirty;
-		rp_feed_table_close(received->table);
+		is_news |= received->feed != NULL && received->state->is_dirty;
+		if (received->table != NULL)
+			rp_feed_table_close(received->table);
 	}
 	state->position = answer->position;
 	state->stopped = P2P_FEED_FINE;
@@ -333,6 +425,7 @@ reply_write(void *arg)
 	state = rp_feed_state_read(partner->id);
 	if (state->round != ticket->round)
 		return;
+	rp_outlines_begin(definitions);
 	if (receiving->reply->kind == P2P_FEED_ANSWER)
 		answer_write(receiving, partner, state);
 	else

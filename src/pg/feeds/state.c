@@ -95,6 +95,22 @@ table_read(uint64 row)
 	return table;
 }
 
+static int
+names_compare(const RpReceivedTable *table, P2pBlock schema, P2pBlock name)
+{
+	int order = rp_blocks_compare(table->schema, schema);
+
+	return order != 0 ? order : rp_blocks_compare(table->name, name);
+}
+
+int
+rp_received_tables_compare(const ListCell *a, const ListCell *b)
+{
+	const RpReceivedTable *second = lfirst(b);
+
+	return names_compare(lfirst(a), second->schema, second->name);
+}
+
 /* The round is read first. If the tables are of a later one, the answer is discarded. */
 RpReceiverState *
 rp_feed_state_read(int64 partner_id)
@@ -104,7 +120,7 @@ rp_feed_state_read(int64 partner_id)
 									 SPI_OK_SELECT, true};
 	static RpStatement of_tables = {
 		"SELECT schema_name, table_name, digest, columns, own_digest, phase, repeats, started,"
-		" cursor, keys FROM " RP_FEEDS_SCHEMA ".tables WHERE partner_id = $1 ORDER BY 1, 2",
+		" cursor, keys FROM " RP_FEEDS_SCHEMA ".tables WHERE partner_id = $1",
 		SPI_OK_SELECT, true};
 	RpReceiverState *state = palloc0_object(RpReceiverState);
 	MemoryContext memory = CurrentMemoryContext;
@@ -124,20 +140,24 @@ rp_feed_state_read(int64 partner_id)
 	for (uint64 row = 0; row < n; row++)
 		state->tables = lappend(state->tables, table_read(row));
 	rp_catalog_close(&catalog);
+	list_sort(state->tables, rp_received_tables_compare);
 	return state;
 }
 
 RpReceivedTable *
 rp_received_table_find(const List *tables, P2pBlock schema, P2pBlock name)
 {
-	const ListCell *cell;
-
-	foreach(cell, tables)
+	for (int first = 0, end = list_length(tables); first < end;)
 	{
-		RpReceivedTable *table = lfirst(cell);
+		int middle = first + (end - first) / 2;
+		int order = names_compare(list_nth(tables, middle), schema, name);
 
-		if (rp_blocks_are_equal(table->name, name) && rp_blocks_are_equal(table->schema, schema))
-			return table;
+		if (order == 0)
+			return list_nth(tables, middle);
+		if (order < 0)
+			first = middle + 1;
+		else
+			end = middle;
 	}
 	return NULL;
 }
@@ -145,6 +165,12 @@ rp_received_table_find(const List *tables, P2pBlock schema, P2pBlock name)
 static void
 table_store(int64 partner_id, const RpReceivedTable *table)
 {
+	static RpStatement upsert = {
+		"INSERT INTO " RP_FEEDS_SCHEMA ".tables VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10,"
+		" $11) ON CONFLICT (partner_id, schema_name, table_name) DO UPDATE SET digest = $4,"
+		" columns = $5, own_digest = $6, phase = $7, repeats = $8, started = $9, cursor = $10,"
+		" keys = $11",
+		SPI_OK_INSERT, true};
 	RpArg args[] = {rp_arg_int8(partner_id),
 					name_arg(table->schema),
 					name_arg(table->name),
@@ -157,12 +183,7 @@ table_store(int64 partner_id, const RpReceivedTable *table)
 					block_arg(table->cursor),
 					block_arg(table->keys)};
 
-	(void) state_execute(
-		"INSERT INTO " RP_FEEDS_SCHEMA ".tables VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10,"
-		" $11) ON CONFLICT (partner_id, schema_name, table_name) DO UPDATE SET digest = $4,"
-		" columns = $5, own_digest = $6, phase = $7, repeats = $8, started = $9, cursor = $10,"
-		" keys = $11",
-		SPI_OK_INSERT, args, lengthof(args));
+	(void) rp_statement_execute(&upsert, args, lengthof(args));
 }
 
 /* Run a DELETE on a table of the state, and return whether it has found rows. */
@@ -207,6 +228,23 @@ rp_feed_state_store(int64 partner_id, RpReceiverState *state, const List *droppe
 		table_forget("tables", partner_id, lfirst(cell));
 		table_forget("waiting", partner_id, lfirst(cell));
 	}
+}
+
+/* No table has an own digest of zeros, so the next request asks for its description. */
+void
+rp_feed_state_doubt(int64 partner_id, Oid table)
+{
+	static const RpOwnDigest none;
+	RpArg args[] = {rp_arg_int8(partner_id), rp_arg_bytes(&none, sizeof(none)),
+					rp_arg_name(get_namespace_name(get_rel_namespace(table))),
+					rp_arg_name(get_rel_name(table))};
+
+	if (state_execute("UPDATE " RP_FEEDS_SCHEMA ".tables SET own_digest = $2 WHERE partner_id = $1"
+					  " AND ($4 IS NULL OR schema_name = $3 AND table_name = $4)",
+					  SPI_OK_UPDATE, args, lengthof(args)) > 0)
+		(void) state_execute("UPDATE " RP_FEEDS_SCHEMA ".positions SET round = round + 1"
+							 " WHERE partner_id = $1",
+							 SPI_OK_UPDATE, args, 1);
 }
 
 void

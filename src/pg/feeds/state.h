@@ -15,8 +15,8 @@
 /* Where the comparison of a table is (comparison.c). ONLY APPEND. */
 typedef enum RpTablePhase
 {
-	RP_PHASE_NOT_SENT = 'n',
-	RP_PHASE_CURRENT = 'c', /* there is no comparison */
+	RP_PHASE_NOT_SENT = 'n', /* or, if it has columns, the receiver cannot take it */
+	RP_PHASE_CURRENT = 'c',  /* there is no comparison */
 	RP_PHASE_CHECKING = 'k',
 	RP_PHASE_LISTING = 'l',
 	RP_PHASE_COPYING = 'y',
@@ -36,14 +36,16 @@ typedef struct RpReceivedTable
 	P2pBlock schema;
 	P2pBlock name;
 	uint8 digest[P2P_FEED_DIGEST_SIZE]; /* the sender's; zeros if it does not send the table */
-	P2pBlock columns;                   /* as the sender has described them */
+	P2pBlock columns;                   /* as the sender has described them; they may not fit */
 	RpOwnDigest own;
 	RpTablePhase phase;
 	bool repeats;    /* another comparison must follow this one */
 	int64 started;   /* the round in which it began */
-	P2pBlock cursor; /* of the receiver while it is CHECKING, and then of the sender */
+	P2pBlock cursor; /* of both walks while it is CHECKING, and then of the sender */
 	P2pBlock keys;   /* that the next rounds must check */
-	bool is_dirty;   /* not stored */
+	/* not stored: */
+	bool is_dirty;
+	bool is_answered; /* the answer has a part for it */
 } RpReceivedTable;
 
 typedef struct RpReceiverState
@@ -52,7 +54,7 @@ typedef struct RpReceiverState
 	P2pBlock position;
 	P2pFeedReason stopped; /* FINE, OTHER_GROUP or LOST */
 	TimestampTz stored_at;
-	List *tables; /* RpReceivedTable * */
+	List *tables; /* RpReceivedTable *; rp_feed_state_read() sorts them by their names */
 } RpReceiverState;
 
 /* Like rp_catalog_open(), for statements on these tables. ERROR unless a superuser owns them. */
@@ -60,10 +62,14 @@ void rp_feed_state_open(RpCatalog *catalog);
 
 /* Return the state for a partner, in CurrentMemoryContext. It is all zeros if there is none. */
 RpReceiverState *rp_feed_state_read(int64 partner_id);
-/* Return the state of a table in a list, or NULL. */
+/* Compare the names of two RpReceivedTable, for list_sort(). */
+int rp_received_tables_compare(const ListCell *a, const ListCell *b);
+/* Return the state of a table in a list that is sorted in that way, or NULL. */
 RpReceivedTable *rp_received_table_find(const List *tables, P2pBlock schema, P2pBlock name);
 /* Store the state as the next round, with its dirty tables. Forget the tables in `dropped`. */
 void rp_feed_state_store(int64 partner_id, RpReceiverState *state, const List *dropped);
+/* Let a table of a partner be compared, or all for InvalidOid. An open request is void then. */
+void rp_feed_state_doubt(int64 partner_id, Oid table);
 /* Delete the state of former partners. */
 void rp_feed_state_sweep(const RpFeedDefinitions *definitions);
 

@@ -16,6 +16,7 @@
 
 #include "access/table.h"
 #include "access/tableam.h"
+#include "catalog/partition.h"
 #include "catalog/pg_inherits.h"
 #include "storage/lmgr.h"
 #include "utils/builtins.h"
@@ -78,6 +79,27 @@ relation_check(Relation rel, const List *key)
 				errhint("Call replp2p.sync_table()."));
 }
 
+/* A table that has a feed can be attached to another one. The feed of that one goes on. */
+static void
+ancestors_check(const RpFeed *feed)
+{
+	const ListCell *ancestor;
+	const ListCell *cell;
+
+	foreach(ancestor, get_partition_ancestors(feed->table))
+		foreach(cell, rp_table_feeds(lfirst_oid(ancestor)))
+		{
+			const RpFeed *other = lfirst(cell);
+
+			if (other->direction == feed->direction && strcmp(other->partner, feed->partner) == 0)
+				ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("table \"%s\" is %s twice", get_rel_name(feed->table),
+							   feed->direction == RP_SEND ? "sent" : "received"),
+						errhint("Call replp2p.stop_table() for the partition, or for table %s.",
+								rp_relation_name(other->table)));
+		}
+}
+
 static RpLeaf *
 leaf_open(const RpFeed *feed, Oid relid, const List *key)
 {
@@ -116,6 +138,8 @@ rp_feed_table_open(const RpFeed *feed, LOCKMODE lock)
 		return NULL;
 	key = key_names(rel);
 	relation_check(rel, key);
+	if (rel->rd_rel->relispartition)
+		ancestors_check(feed);
 	table = palloc0_object(RpFeedTable);
 	table->feed = feed;
 	table->rel = rel;
@@ -358,22 +382,4 @@ rp_feed_table_digest(const RpFeedTable *table, int64 partner_id, uint8 digest[P2
 		appendStringInfo(text, "; %s", rp_relation_name(((RpLeaf *) lfirst(cell))->rel->rd_id));
 	memset(digest, 0, P2P_FEED_DIGEST_SIZE);
 	rp_digest_add(digest, text->data, text->len);
-}
-
-const RpFeed *
-rp_feed_find(const List *feeds, P2pBlock schema, P2pBlock name)
-{
-	const char *schema_name = rp_wire_string(schema);
-	const char *table_name = rp_wire_string(name);
-	Oid table = Max(strlen(schema_name), strlen(table_name)) < NAMEDATALEN
-					? rp_table_of(schema_name, table_name)
-					: InvalidOid;
-	const ListCell *cell;
-
-	foreach(cell, feeds)
-	{
-		if (((RpFeed *) lfirst(cell))->table == table)
-			return lfirst(cell);
-	}
-	return NULL;
 }

@@ -71,7 +71,5 @@ P2pBlock rp_feed_columns_describe(const RpFeedTable *table);
 /* Hash the definition of the table and of its feed. The result is the same on all members. */
 void rp_feed_table_digest(const RpFeedTable *table, int64 partner_id,
 						  uint8 digest[P2P_FEED_DIGEST_SIZE]);
-/* Return the feed in a list (RpFeed *) whose table has these names on the wire, or NULL. */
-const RpFeed *rp_feed_find(const List *feeds, P2pBlock schema, P2pBlock name);
 
 #endif /* RP_FEEDS_TABLE_H */

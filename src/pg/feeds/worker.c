@@ -4,7 +4,7 @@
  *
  * On the feed node it runs the rounds with the partners that have a dsn (line.c), and writes what
  * the other partners deliver (inbox.c). It waits for no partner, so one that is slow or away holds
- * up no other. On the other members it only waits until it is their turn.
+ * up no other. On the other members it only does the work of upkeep.c, until it is their turn.
  *
  * Its transactions count as those of a client. So on a leader they wait for a majority, and the
  * worker ends with the tenure. The launcher then starts it again.
@@ -21,6 +21,7 @@
 #include "feeds/line.h"
 #include "feeds/receive.h"
 #include "feeds/state.h"
+#include "feeds/upkeep.h"
 #include "feeds/worker.h"
 #include "leader/statement.h"
 #include "node/workers/worker.h"
@@ -132,6 +133,7 @@ plan_renew(FeedWorker *worker)
 {
 	if (rp_monotonic_us() < worker->planned_us + PLAN_US)
 		return;
+	rp_feed_upkeep(worker->node);
 	(void) rp_feed_transaction(plan_make, worker);
 	(void) pgstat_report_stat(false);
 	worker->planned_us = rp_monotonic_us();

@@ -77,6 +77,7 @@
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "transfer/former.h"
+#include "transfer/landmarks.h"
 #include "transfer/serve.h"
 
 /* How often to check the node's status while no messages are exchanged. */
@@ -265,7 +266,10 @@ gossip_record_former(Gossip *gossip)
 	if (gossip->force_leave || rp_has_lost_writes(MyDatabaseId))
 		rp_former_record(gossip->node, false, true);
 	else
+	{
 		rp_former_record_sent(gossip->node);
+		rp_landmarks_last_store(gossip->node);
+	}
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 }

@@ -37,6 +37,7 @@
 #include "support/monotonic.h"
 #include "support/own_lock.h"
 #include "support/settings.h"
+#include "tables/silent_changes.h"
 #include "tables/subscribed.h"
 
 /* How long to wait until a former node of this database is swept. */
@@ -300,6 +301,10 @@ rp_setup_insert(const RpNewNode *node)
 	}
 	if (node->status != RP_NODE_CREATING || !is_rejoining)
 		rp_catalog_run("DELETE FROM replp2p.awaited_members", SPI_OK_DELETE, NULL, 0);
+	if ((node->status != RP_NODE_CREATING || !is_rejoining) && rp_catalog_has_row("landmarks"))
+		rp_catalog_run("DELETE FROM replp2p.landmarks", SPI_OK_DELETE, NULL, 0);
+	if (is_rejoining)
+		rp_silent_change_note(InvalidOid);
 	rp_applied_vector_clear();
 	for (size_t i = 0; i < lengthof(former); i++)
 	{

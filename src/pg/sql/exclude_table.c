@@ -36,6 +36,7 @@
 #include "tables/excluded.h"
 #include "tables/placement_label.h"
 #include "tables/replicated.h"
+#include "tables/silent_changes.h"
 #include "tables/tables.h"
 
 PG_FUNCTION_INFO_V1(rp_exclude_table);
@@ -109,6 +110,8 @@ table_change(Oid relation, bool exclude, bool copies)
 		if (!exclusion_change(lfirst_oid(cell), exclude))
 			continue;
 		changed = true;
+		if (!exclude)
+			rp_silent_change_note(lfirst_oid(cell));
 		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION &&
 			rp_table_refusal(lfirst_oid(cell), rp_never_replicated_reason) == NULL &&
 			!(copies && lfirst_oid(cell) == relation))

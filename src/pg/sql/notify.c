@@ -40,6 +40,7 @@
 #include "support/notification_list.h"
 #include "support/settings.h"
 #include "tables/replicated.h"
+#include "tables/silent_changes.h"
 
 PG_FUNCTION_INFO_V1(rp_send_notification);
 
@@ -91,7 +92,8 @@ unsent_add(const char *channel, const char *payload)
 	static bool is_registered = false;
 
 	if (!rp_replicate_notify || rp_shared == NULL || rp_in_worker || rp_session_is_of_peer() ||
-		replorigin_session_origin != InvalidRepOriginId || !OidIsValid(rp_schema_oid()))
+		replorigin_session_origin != InvalidRepOriginId || !OidIsValid(rp_schema_oid()) ||
+		strcmp(channel, RP_SILENT_CHANGE_CHANNEL) == 0)
 		return;
 	if (!is_registered)
 	{

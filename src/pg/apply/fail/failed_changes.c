@@ -63,6 +63,7 @@
 #include "support/error_text.h"
 #include "support/time_limit.h"
 #include "tables/replicated.h"
+#include "tables/silent_changes.h"
 
 /* A transient error is recorded only after this many failed attempts in a row. */
 #define TRANSIENT_ATTEMPTS 3
@@ -677,6 +678,7 @@ rp_failure_skip(RpApplyTransaction *txn, uint64 change)
 	RpCatalog catalog;
 	RpArg args[] = {rp_arg_int4(txn->slot_version.slot), rp_arg_int8((int64) txn->slot_version.seq),
 					rp_arg_int8((int64) change), rp_arg_int8(txn->slot_version.stamp)};
+	const ListCell *cell;
 	uint64 n;
 
 	if (rp_overdue_change(txn->slot_version.slot, txn->slot_version.seq) == change)
@@ -693,8 +695,12 @@ rp_failure_skip(RpApplyTransaction *txn, uint64 change)
 		" WHERE slot = $1 AND seq = $2 AND change = $3"
 		" RETURNING relation",
 		SPI_OK_INSERT_RETURNING, args, lengthof(args));
-	for (uint64 i = 0; i < n; i++)
-		rp_conflict_count(txn->node, DatumGetObjectId(rp_column(i, 1)), "skipped", false);
+	foreach(cell, rp_column_oids(n, CurrentMemoryContext))
+	{
+		rp_conflict_count(txn->node, lfirst_oid(cell), "skipped", false);
+		if (OidIsValid(lfirst_oid(cell)))
+			rp_silent_change_note(lfirst_oid(cell));
+	}
 	/* schema/turn/lock.c */
 	(void)
 		rp_catalog_run("INSERT INTO replp2p.skipped_commands SELECT gen_random_uuid()"

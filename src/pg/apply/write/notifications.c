@@ -37,6 +37,7 @@
 #include "server/callbacks.h"
 #include "support/monotonic.h"
 #include "support/notification_list.h"
+#include "tables/silent_changes.h"
 #include "wal/barrier.h"
 
 /* As in PostgreSQL's async.c. */
@@ -138,10 +139,15 @@ rp_notification_take(const char *channel, const char *payload)
 void
 rp_notification_receive(TupleTableSlot *row)
 {
+	const char *channel = TextDatumGetCString(rp_published_column(row, COLUMN_CHANNEL));
+	const char *payload = TextDatumGetCString(rp_published_column(row, COLUMN_PAYLOAD));
+
 	/* a relay never has the rows that they announce */
-	if (!rp_node_is_relay(rp_this_node()) &&
-		!rp_notification_take(TextDatumGetCString(rp_published_column(row, COLUMN_CHANNEL)),
-							  TextDatumGetCString(rp_published_column(row, COLUMN_PAYLOAD))))
+	if (rp_node_is_relay(rp_this_node()))
+		return;
+	if (strcmp(channel, RP_SILENT_CHANGE_CHANNEL) == 0)
+		rp_silent_change_receive(payload);
+	else if (!rp_notification_take(channel, payload))
 		drop_report("this server does not accept their length");
 }
 
