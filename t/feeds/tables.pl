@@ -58,6 +58,7 @@ my @cases = (
 			first_sql($g, $break);
 			others_flow(($g->names)[0] . ": $break");
 			ok(phase_is($table, 'n'), 'the table has stopped');
+			ok(feed_state($g, ($g->names)[0], 'broken', "relation = '$table'::regclass"), 'which its group shows') if $g == $shop || $break !~ /ADD/;
 			first_sql($hq, "DELETE FROM $table WHERE id = 1; INSERT INTO $table VALUES (3, 3)");
 			others_flow('also while it changes');
 			is(first_sql($shop, rows_query($table)), '(1,1) (2,2)', 'the receiver keeps its rows');

@@ -90,13 +90,11 @@ relation_changed(Oid relid)
 void
 rp_outlines_begin(const RpFeedDefinitions *definitions)
 {
-	static uintptr_t known_address = 0;
 	static uint64 known_hash = 0;
 
 	rp_relations_watch(relation_changed);
 	rp_catalogs_watch(RP_WATCH_SCHEMAS | RP_WATCH_TYPES, catalog_changed);
-	if (watched_relations != NULL && known_address == (uintptr_t) definitions &&
-		known_hash == definitions->hash)
+	if (watched_relations != NULL && known_hash == definitions->hash)
 		return;
 	watched_relations = NULL;
 	if (kept_memory != NULL)
@@ -107,7 +105,6 @@ rp_outlines_begin(const RpFeedDefinitions *definitions)
 		rp_hash_make("replp2p outlines", kept_memory, 16, sizeof(KeptKey), sizeof(Kept));
 	watched_relations =
 		rp_hash_make("replp2p outlined tables", kept_memory, 16, sizeof(Oid), sizeof(Watched));
-	known_address = (uintptr_t) definitions;
 	known_hash = definitions->hash;
 }
 

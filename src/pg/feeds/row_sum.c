@@ -13,6 +13,7 @@
  */
 #include "postgres.h"
 
+#include "access/detoast.h"
 #include "catalog/pg_type.h"
 #include "mb/pg_wchar.h"
 #include "port/pg_bswap.h"
@@ -39,7 +40,8 @@ typedef enum Form
 	FORM_UUID = 10,
 	FORM_BYTEA = 11,
 	FORM_NUMERIC = 12, /* as a little-endian server stores it */
-	FORM_JSONB = 13    /* likewise, in UTF-8 */
+	FORM_JSONB = 13,    /* likewise, in UTF-8 */
+	FORM_TOO_LARGE = 14 /* the number is the RpDirection, so that the sums differ */
 } Form;
 
 /* Where the bytes of a form come from. */
@@ -87,6 +89,7 @@ static const TypeForm type_forms[] = {
 typedef struct SummedColumn
 {
 	int number; /* of its RpFeedColumn */
+	bool is_varlena;
 	TypeForm of_type;
 	FmgrInfo output;
 } SummedColumn;
@@ -106,8 +109,8 @@ column_prepare(SummedColumn *column, Oid type)
 {
 	Oid base = getBaseType(type);
 	Oid output;
-	bool is_varlena;
 
+	getTypeOutputInfo(base, &output, &column->is_varlena);
 	for (const TypeForm *known = type_forms; known < type_forms + lengthof(type_forms); known++)
 	{
 		if (known->type == base && (!known->needs_utf8 || GetDatabaseEncoding() == PG_UTF8))
@@ -117,7 +120,6 @@ column_prepare(SummedColumn *column, Oid type)
 		}
 	}
 	column->of_type = (TypeForm) {base, FORM_TEXT, SOURCE_OUTPUT};
-	getTypeOutputInfo(base, &output, &is_varlena);
 	fmgr_info(output, &column->output);
 }
 
@@ -195,9 +197,12 @@ row_add(RpFeedTable *table, RpLeaf *leaf, void *arg)
 	{
 		int a = leaf->attnums[column->number] - 1;
 
-		Assert(a >= 0);
-		if (row->tts_isnull[a])
+		/* a sender does not read a withdrawn column */
+		if (a < 0 || row->tts_isnull[a])
 			(void) head_append(&summing->row, FORM_NULL, 0, 0);
+		else if (column->is_varlena &&
+				 summing->row.len + toast_raw_datum_size(row->tts_values[a]) > P2P_FEED_MAX_ROW)
+			(void) head_append(&summing->row, FORM_TOO_LARGE, table->feed->direction, 0);
 		else
 			value_append(&summing->row, column, row->tts_values[a]);
 	}
