@@ -1,5 +1,5 @@
 # Rows that change without a log entry make a feed compare, on whichever member that happens.
-# Headquarters has the nodes a and b. The shop s connects only to a. shops.pl has a case with a leader.
+# Headquarters has the nodes a and b. The shop s connects to them. shops.pl has a case with a leader.
 use strict;
 use warnings;
 
@@ -15,7 +15,6 @@ my $shop = feed_group(['s'], $SCHEMA);
 my $next_id = 100;
 
 partners($hq, 'shop', $shop, 'hq');
-$shop->ddl("SELECT replp2p.add_partner('hq', dsn => '@{[ partner_dsn($hq, 'shop') =~ s/,[\d.]+//gr ]}')");
 flow($hq, 'shop', $shop, 'hq', 'price');
 flow($shop, 'hq', $hq, 'shop', 'sale');
 first_sql($hq, q{INSERT INTO price VALUES (1, 'right')});
@@ -90,6 +89,7 @@ my @cases = (
 	},
 
 	'A rejoin replaces a row that a member has sent' => sub {
+		$shop->ddl("SELECT replp2p.add_partner('hq', dsn => '@{[ partner_dsn($hq, 'shop') =~ s/,[\d.]+//gr ]}')");    # only a
 		damage($hq, 'a', 'price', q{v = 'wrong' WHERE id = 1});
 		$hq->ddl(q{SELECT replp2p.refresh_feed('shop')});
 		arrives($shop, first_of('price'), '(wrong)', 'the partner has a wrong row');
