@@ -41,6 +41,13 @@ sub settle
 
 sub repair { return ($hq->node($_[0])->psql('postgres', "SELECT replp2p.repair('$_[1]', '$_[2]', dry_run => false)"))[2] }
 
+sub shop_asks
+{
+	my $port = $hq->node($_[0])->port;
+
+	$shop->ddl("SELECT replp2p.add_partner('hq', dsn => '@{[ partner_dsn($hq, 'shop') =~ s/host=\S+ port=\S+/host=127.0.0.1 port=$port/r ]}')");
+}
+
 sub shop_logins
 {
 	$hq->ddl("ALTER ROLE shop $_[0]");
@@ -75,29 +82,20 @@ my @cases = (
 		arrives($hq, '(SELECT id FROM sale WHERE id = 2)', '(2)', 'arrives when that node receives');
 	},
 
-	'A table that is dropped and restored while the partner is away' => sub {
-		shop_logins('NOLOGIN');
-		my $dump = $hq->node('a')->basedir . '/price.sql';
-		PostgreSQL::Test::Utils::system_or_bail('pg_dump', '-t', 'price', '--clean', '-f', $dump, $hq->node('a')->connstr('postgres'));
-		first_sql($hq, 'INSERT INTO price VALUES (2)');
-		shop_logins('LOGIN');
-		arrives($shop, '(SELECT id FROM price WHERE id = 2)', '(2)', 'the partner has a later row');
-		shop_logins('NOLOGIN');
-		$hq->node('a')->safe_psql('postgres', "\\i $dump");
-		shop_logins('LOGIN');
-		arrives($shop, '(SELECT id FROM price WHERE id = 2)', 'none', 'which the restore removes');
-	},
-
 	'A rejoin replaces a row that a member has sent' => sub {
-		$shop->ddl("SELECT replp2p.add_partner('hq', dsn => '@{[ partner_dsn($hq, 'shop') =~ s/,[\d.]+//gr ]}')");    # only a
+		shop_asks('a');
 		damage($hq, 'a', 'price', q{v = 'wrong' WHERE id = 1});
 		$hq->ddl(q{SELECT replp2p.refresh_feed('shop')});
 		arrives($shop, first_of('price'), '(wrong)', 'the partner has a wrong row');
-		settle();
+		shop_asks('b');
+		$hq->eventually('b', q{SELECT count(*) > 0 FROM pg_stat_activity WHERE usename = 'shop'}) or die;
+		first_sql($hq, 'INSERT INTO price VALUES (2)');
+		arrives($shop, '(SELECT id FROM price WHERE id = 2)', '(2)', 'and continues with another member');
 		$hq->lose_slot('a');
 		$hq->sql('a', 'SELECT replp2p.rejoin()');
 		$hq->ready('a');
-		arrives($shop, first_of('price'), $hq->sql('b', rows_query(first_of('price'))), 'and gets the right one');
+		arrives($shop, first_of('price'), $hq->sql('b', rows_query(first_of('price'))), 'after the rejoin, it gets the right row');
+		shop_asks('a');
 	},
 
 	'A restored sender stops the feed, also if its log no longer reaches the position' => sub {

@@ -259,11 +259,10 @@ named_compare(Search *search, const char *name)
 static List *
 relations_altered(Node *statement)
 {
-	/* a dump restores a dropped table together with its feeds */
 	if (IsA(statement, CreateStmt))
 		return ((CreateStmt *) statement)->partbound != NULL
 				   ? ((CreateStmt *) statement)->inhRelations
-				   : list_make1(((CreateStmt *) statement)->relation);
+				   : NIL;
 	return IsA(statement, AlterTableStmt) || IsA(statement, RenameStmt)
 			   ? rp_command_relations(statement)
 			   : NIL;
