@@ -39,7 +39,7 @@ typedef enum Form
 	FORM_FLOAT8 = 9,
 	FORM_UUID = 10,
 	FORM_BYTEA = 11,
-	FORM_NUMERIC = 12, /* as a little-endian server stores it */
+	FORM_NUMERIC = 12,  /* as a little-endian server stores it */
 	FORM_JSONB = 13,    /* likewise, in UTF-8 */
 	FORM_TOO_LARGE = 14 /* the number is the RpDirection, so that the sums differ */
 } Form;

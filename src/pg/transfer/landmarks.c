@@ -7,9 +7,9 @@
  * replp2p.landmarks tells it in two more cases:
  *
  *	  - A node is restored from a disk snapshot with seq 100, while its partner has seen 120. It
- *uses these seqs again, and trims its log before the partner returns. But it has stored the first
- *		transaction after each start, here 101. The stamps of an origin rise with its seqs, and that
- *		of the partner's 120 is older than that of 101.
+ *		uses these seqs again, and trims its log before the partner returns. But it has stored the
+ *		first transaction after each start, here 101. The stamps of an origin rise with its seqs,
+ *		and that of the partner's 120 is older than that of 101.
  *	  - The last node of a group leaves it for pg_upgrade, and the group begins again with another
  *		lineage. The node has stored the last transaction of each origin. A position that needs no
  *		later one has lost nothing.
