@@ -20,7 +20,7 @@ flow($shop, 'hq', $hq, 'shop', 'sale');
 first_sql($hq, q{INSERT INTO price VALUES (1, 'right')});
 first_sql($shop, q{INSERT INTO sale VALUES (1, 'right')});
 
-sub first_of { return "(SELECT v FROM $_[0] WHERE id = 1)" }
+sub first_of { my ($table) = @_; return "(SELECT v FROM $table WHERE id = 1)" }
 
 # Wait until all comparisons have ended that are due.
 sub settle
@@ -37,22 +37,34 @@ sub settle
 		$receiver->eventually($name, "SELECT max(id) FROM $table", $next_id) or die feeds_report($receiver);
 		feed_state($receiver, $name, 'current', q{direction = 'receive'}) or die;
 	}
+	return;
 }
 
-sub repair { return ($hq->node($_[0])->psql('postgres', "SELECT replp2p.repair('$_[1]', '$_[2]', dry_run => false)"))[2] }
+# Return the messages of repair().
+sub repair
+{
+	my ($name, $table, $donor) = @_;
+
+	return ($hq->node($name)->psql('postgres', "SELECT replp2p.repair('$table', '$donor', dry_run => false)"))[2];
+}
 
 sub shop_asks
 {
-	my $port = $hq->node($_[0])->port;
+	my ($name) = @_;
+	my $port = $hq->node($name)->port;
 
 	$shop->ddl("SELECT replp2p.add_partner('hq', dsn => '@{[ partner_dsn($hq, 'shop') =~ s/host=\S+ port=\S+/host=127.0.0.1 port=$port/r ]}')");
+	return;
 }
 
 sub shop_logins
 {
-	$hq->ddl("ALTER ROLE shop $_[0]");
-	return if $_[0] eq 'LOGIN';
+	my ($option) = @_;
+
+	$hq->ddl("ALTER ROLE shop $option");
+	return if $option eq 'LOGIN';
 	$hq->eventually($_, q{SELECT count(pg_terminate_backend(pid)) = 0 FROM pg_stat_activity WHERE usename = 'shop'}) or die foreach $hq->names;
+	return;
 }
 
 settle();

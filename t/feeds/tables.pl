@@ -13,10 +13,16 @@ my $MANY = $ENV{RP_TABLES} // 150;
 my ($hq, $shop) = map { feed_group([$_], 'CREATE TABLE tick (id int PRIMARY KEY)', conf => "max_locks_per_transaction = 10\nmax_connections = 20\n") } qw(h s);
 partners($hq, 'shop', $shop, 'hq');
 
-sub both { $_->ddl($_[0]) foreach $hq, $shop }
-sub down { flow($hq, 'shop', $shop, 'hq', @_) }
+sub both { my ($sql) = @_; $_->ddl($sql) foreach $hq, $shop; return }
+sub down { my ($table) = @_; return flow($hq, 'shop', $shop, 'hq', $table) }
 sub rounds { return first_sql($shop, 'SELECT round FROM replp2p_feeds.positions ORDER BY stored_at DESC LIMIT 1') }
-sub phase_is { return $shop->eventually('s', "SELECT phase FROM replp2p_feeds.tables WHERE table_name = '$_[0]'", $_[1]) }
+
+sub phase_is
+{
+	my ($table, $phase) = @_;
+
+	return $shop->eventually('s', "SELECT phase FROM replp2p_feeds.tables WHERE table_name = '$table'", $phase);
+}
 
 # Test that some more rounds take place, and that neither side calls them failures.
 sub others_flow
@@ -32,6 +38,7 @@ sub others_flow
 	}
 	ok($flows && !grep({ !feed_state($_, ($_->names)[0], 'current', q{relation = 'tick'::regclass}) } $hq, $shop), $what)
 	  or die feeds_report($shop);
+	return;
 }
 
 down('tick');
@@ -108,18 +115,19 @@ my @cases = (
 		my $sum = 'SELECT count(*), sum(hashtext(r::text)) FROM item r';
 		my sub refresh
 		{
+			my $former = first_sql($shop, 'SELECT partner_id FROM replp2p_feeds.positions');
+
 			$shop->ddl(q{SELECT replp2p.refresh_feed('hq')});
-			$shop->eventually('s', q{SELECT count(*) FROM replp2p_feeds.tables WHERE table_name = 'item' AND phase = 'c' AND partner_id <> } . $_[0], 1);
+			$shop->eventually('s', q{SELECT count(*) FROM replp2p_feeds.tables WHERE table_name = 'item' AND phase = 'c' AND partner_id <> } . $former, 1);
 			return rounds();
 		}
-		my sub partner { return first_sql($shop, 'SELECT partner_id FROM replp2p_feeds.positions') }
 
 		both('CREATE TABLE item (id int PRIMARY KEY, t text, n numeric, at timestamptz, a int[], f float4)');
 		first_sql($hq, 'INSERT INTO item (id) SELECT 2 * i FROM generate_series(1, 32000) i');
 		first_sql($hq, q{UPDATE item SET t = 'x', n = 1.0, at = '2020-01-01', a = '{1}', f = 1 WHERE id < 20});
 		down('item');
 		ok($shop->eventually('s', $sum, first_sql($hq, $sum)), 'the table is copied');
-		cmp_ok(refresh(partner()), '<=', 5, 'a refresh takes few rounds');
+		cmp_ok(refresh(), '<=', 5, 'a refresh takes few rounds');
 		foreach my $change (
 			q{UPDATE item SET t = '' WHERE id = 40; UPDATE item SET n = 1.00 WHERE id = 2; UPDATE item SET a = '{2}' WHERE id = 4},
 			'DELETE FROM item WHERE id BETWEEN 50000 AND 50100; INSERT INTO item VALUES (60001)',
@@ -130,7 +138,7 @@ my @cases = (
 		}
 	},
 
-	'Small tables share a round, and their locks fit' => sub {
+	'Small tables share a round' => sub {
 		my sub each_table
 		{
 			my ($g, $sql) = @_;
@@ -138,12 +146,14 @@ my @cases = (
 			{
 				first_sql($g, "DO \$\$ BEGIN FOR i IN $first .. least($first + 24, $MANY) LOOP EXECUTE format(\$f\$ $sql \$f\$, i); END LOOP; END \$\$");
 			}
+			return;
 		}
 		my sub all_have
 		{
+			my ($id) = @_;
 			my $select = q{SELECT count(*) FROM generate_series(%d, %d) i
 				WHERE query_to_xml(format('SELECT max(id) FROM many%%s', i), false, true, '')::text !~ '>%d<'};
-			return !grep { !$shop->eventually('s', sprintf($select, $_ * 50 + 1, $_ * 50 + 50, $_[0]), 0) } 0 .. $MANY / 50 - 1;
+			return !grep { !$shop->eventually('s', sprintf($select, $_ * 50 + 1, $_ * 50 + 50, $id), 0) } 0 .. $MANY / 50 - 1;
 		}
 
 		each_table($_, 'CREATE TABLE many%s (id int PRIMARY KEY)') foreach $hq, $shop;

@@ -34,6 +34,7 @@ sub partners_make
 	$origin->sql('CREATE ROLE shop');
 	$origin->sql(q{SELECT replp2p.add_partner('shop', role => 'shop')});
 	$shop->sql(sprintf(q{SELECT replp2p.add_partner('origin', dsn => '%s')}, $origin->dsn('shop')));
+	return;
 }
 
 # Wait until so many tables are current. The state is read directly, because the view costs more than some rounds.
@@ -42,6 +43,7 @@ sub current_await
 	my ($shop, $count, $condition) = @_;
 
 	$shop->poll("SELECT count(*) = $count FROM replp2p_feeds.tables WHERE phase = 'c' AND $condition", 'comparison', sub { sleep 0.1 });
+	return;
 }
 
 # The cluster b is a member of the sender, with which verify() compares.
@@ -60,7 +62,8 @@ sub refresh
 	$origin->sql(q{ALTER ROLE shop LOGIN; SELECT replp2p.send_table('shop', 'sale')});
 	$shop->sql(q{SELECT replp2p.receive_table('origin', 'sale')});
 	current_await($shop, 1, 'true');
-	$_->sql('VACUUM (FREEZE, ANALYZE)'), $_->sql('CHECKPOINT') foreach $origin, $member, $shop;
+	$_->sql('VACUUM (FREEZE, ANALYZE)') foreach $origin, $member, $shop;
+	$_->sql('CHECKPOINT') foreach $origin, $member, $shop;
 	foreach (1 .. $TURNS)
 	{
 		my $former = $shop->sql('SELECT partner_id FROM replp2p_feeds.positions');
@@ -71,6 +74,7 @@ sub refresh
 	}
 	$found->('feed, equal rows, cpu', @$_) foreach [ 'verify', 's', min(@verify) ], [ 'refresh', 's', min(@refresh) ],
 	  [ 'ratio', 'x', min(@refresh) / min(@verify) ];
+	return;
 }
 
 # Run a command for the numbers of some tables, which stand for %1$s.
@@ -83,6 +87,7 @@ sub each_table
 		$cluster->sql(sprintf('DO $$ BEGIN FOR i IN %d .. %d LOOP EXECUTE format($f$ %s $f$, i); END LOOP; END $$',
 			$first, min($first + $TABLES_AT_ONCE - 1, $count), $command));
 	}
+	return;
 }
 
 # The partner can log in only when all feeds are defined.
@@ -102,6 +107,7 @@ sub fill
 		cpu_of(sub { $origin->sql('ALTER ROLE shop LOGIN'); current_await($shop, $count, 'true') }, $origin, $shop));
 	$found->("feed, $count tables", 'filling, rounds', 'n', $shop->sql('SELECT round FROM replp2p_feeds.positions'));
 	$found->("feed, $count tables", 'idle, cpu', 'ms/s', 100 * cpu_of(sub { sleep 10 }, $origin, $shop));
+	return;
 }
 
 1;
