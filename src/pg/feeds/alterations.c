@@ -125,7 +125,8 @@ rp_feed_names_utility(RpUtilityCall *call)
 							   ? ((const RenameStmt *) statement)->relation
 							   : ((const AlterObjectSchemaStmt *) statement)->relation;
 	Oid table = rp_publish_is_on() && rp_labels_are_private() ? relation_of(name) : InvalidOid;
-	const char *former_name = OidIsValid(table) && rp_table_is_replicated(table) ? rp_relation_name(table) : NULL;
+	const char *former_name =
+		OidIsValid(table) && rp_table_is_replicated(table) ? rp_relation_name(table) : NULL;
 
 	rp_utility_continue(call);
 	if (former_name == NULL)

@@ -9,6 +9,7 @@
 
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
+#include "storage/lock.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
@@ -103,6 +104,8 @@ feed_try(void *arg)
 	else if (trial->described.length > 0)
 		rp_feed_columns_match(table, trial->described);
 	rp_feed_table_close(table);
+	/* the locks of thousands of tables would not fit into the lock table */
+	LockReleaseCurrentOwner(NULL, 0);
 }
 
 const char *

@@ -264,19 +264,18 @@ row_make(const FeedView *view, const RpFeed *feed)
 	else
 		rp_error_hide_rows(status.error, status.quotes_rows);
 	row = palloc_object(RpFeedRow);
-	*row =
-		(RpFeedRow) {.partner = view->partner,
-					 .feed = feed,
-					 .table_name = name,
-					 .state = state_find(view, feed, table),
-					 .done_at = status.done_at,
-					 .missing_columns = table != NULL ? columns_missing(feed, table) : NIL,
-					 .error = pstrdup(status.error),
-					 .failing_since = status.failing_since,
-					 .runs_here = view->runs_here,
-					 .is_clear_text = status.is_clear_text,
-					 .has_large_row =
-						 view->all.sent.large_rounds > 0 && view->all.sent.large_feed == feed->id};
+	*row = (RpFeedRow) {.partner = view->partner,
+						.feed = feed,
+						.table_name = name,
+						.state = state_find(view, feed, table),
+						.done_at = status.done_at,
+						.missing_columns = table != NULL ? columns_missing(feed, table) : NIL,
+						.error = pstrdup(status.error),
+						.failing_since = status.failing_since,
+						.runs_here = view->runs_here,
+						.is_clear_text = status.is_clear_text,
+						.has_large_row = view->all.sent.large_rounds > 0 &&
+										 view->all.sent.large_feed == feed->id};
 	if (row->state == RP_FEED_IS_FAILING || row->state == RP_FEED_IS_LATE)
 		row->since = view->idle_since;
 	if (row->done_at == 0)
