@@ -153,7 +153,7 @@ my @cases = (
 	},
 
 	'With deletes => false, the receiver keeps what the sender purges' => sub {
-		both('CREATE TABLE sale (id int PRIMARY KEY, n int)');
+		both('CREATE TABLE sale (id int PRIMARY KEY, n int UNIQUE)');
 		$hq->sql('a', 'INSERT INTO sale VALUES (1, 1), (2, 2)');
 		flow($hq, 'shop', $shop, 'hq', 'sale', undef, undef, 'deletes => false');
 		arrives($shop, 'sale', '(1,1) (2,2)', 'two rows');
@@ -161,6 +161,9 @@ my @cases = (
 		arrives($shop, 'sale', '(1,1) (2,3)', 'a DELETE');
 		$hq->ddl('TRUNCATE sale; INSERT INTO sale VALUES (4, 4)');
 		arrives($shop, 'sale', '(1,1) (2,3) (4,4)', 'a TRUNCATE, which is a comparison');
+		$hq->sql('a', 'UPDATE sale SET n = 1');
+		ok($shop->eventually('s', 'SELECT reason FROM replp2p.waiting_rows', 'duplicate'), 'a row waits for the value of a purged one');
+		is($shop->sql('s', rows_query('sale')), '(1,1) (2,3) (4,4)', 'and keeps its old version');
 		like(receive_table(q{'sale'}), qr/would replace 3 rows.*deletes => false/s, 'a forgotten argument deletes nothing');
 		$shop->ddl(q{SELECT replp2p.stop_table('hq', 'sale')});
 		like(receive_table(q{'sale'}), qr/would replace 3 rows/, 'nor after stop_table()');

@@ -80,7 +80,7 @@ typedef struct Row
 {
 	RpReceivedRow *received;
 	bool is_unusual;     /* its key waits as unfit, or with own values */
-	Destination *former; /* that has had its row; NULL if none had, or it has no own columns */
+	Destination *former; /* that has had its row; NULL if none had */
 	ItemPointerData tid; /* of that row, which stays readable until the transaction ends */
 	bool has_left;       /* that row was deleted */
 } Row;
@@ -220,13 +220,12 @@ row_find(Writing *writing, Row *row, P2pBlock key)
 	if (leaf == NULL)
 		return NULL;
 	destination = destination_of(writing, writing->table->last_leaf);
-	row->former = destination->has_own_columns ? destination : NULL;
+	row->former = destination;
 	row->tid = leaf->row->tts_tid;
 	local_fetch(destination, &row->tid);
 	return destination;
 }
 
-/* Also forgets what the input functions have cached. */
 static void
 reset_prepare(ColumnInput *input, Relation rel, const char *column)
 {
@@ -241,6 +240,7 @@ reset_prepare(ColumnInput *input, Relation rel, const char *column)
 	rp_owner_end(&before);
 }
 
+/* Also forgets what the input functions have cached. */
 static void
 inputs_prepare(Writing *writing)
 {
@@ -615,13 +615,33 @@ row_insert(Writing *writing, Row *row)
 		wait->cause = RP_WAITS_DUPLICATE;
 }
 
+static bool
+row_is_missed(const Row *row)
+{
+	return row->former != NULL && row->has_left && row->received->wait.cause != RP_WAITS_NOT;
+}
+
+/* Store the old version of a waiting row again. The sender may purge the new one meanwhile. */
+static void
+row_restore(Writing *writing, Row *row)
+{
+	Trial trial = {writing, row, row->former};
+
+	if (!row_is_missed(row))
+		return;
+	local_fetch(row->former, &row->tid);
+	slot_getallattrs(ExecCopySlot(row->former->open->incoming, row->former->open->local));
+	incoming_store(&trial);
+	row->has_left = !trial.is_stored || trial.conflicts;
+}
+
 /* After all steps: if the row has left and may return, let its key keep the own values. */
 static void
 row_save(Writing *writing, Row *row)
 {
 	RpKeyWait *wait = &row->received->wait;
 
-	if (row->former == NULL || !row->has_left || wait->cause == RP_WAITS_NOT)
+	if (!row_is_missed(row) || !row->former->has_own_columns)
 		return;
 	local_fetch(row->former, &row->tid);
 	wait->own_values = MemoryContextStrdup(writing->memory, rp_own_values_save(row->former->open));
@@ -754,6 +774,12 @@ rp_received_rows_write(RpRoundWrites *round, RpFeedTable *table, const List *ent
 	rows_visit(&writing, rows, row_update);
 	rows_visit(&writing, writing.inserts, row_insert);
 	deferred_judge(&writing);
+	if (table->feed->keeps_rows)
+	{
+		writing.deferred = NIL;
+		rows_visit(&writing, rows, row_restore);
+		deferred_judge(&writing);
+	}
 	rows_visit(&writing, rows, row_save);
 	for (int i = 0; i < nleaves; i++)
 	{
