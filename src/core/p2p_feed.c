@@ -10,6 +10,8 @@
 /* No table has so many partitions. */
 #define SUM_ASK_MARK (UINT64_C(1) << 32)
 
+static const uint8_t no_order[P2P_FEED_DIGEST_SIZE];
+
 static void
 block_put(P2pWriter *w, P2pBlock block)
 {
@@ -143,8 +145,6 @@ p2p_get_feed_ask(P2pReader *r, P2pFeedAsk *ask)
 void
 p2p_put_feed_sum_ask(P2pWriter *w, const P2pFeedSumAsk *ask)
 {
-	static const uint8_t no_order[P2P_FEED_DIGEST_SIZE];
-
 	p2p_put_varint(w, SUM_ASK_MARK);
 	p2p_put_bytes(w, no_order, sizeof(no_order));
 	p2p_put_varint(w, ask->rows);
@@ -154,15 +154,17 @@ p2p_put_feed_sum_ask(P2pWriter *w, const P2pFeedSumAsk *ask)
 bool
 p2p_feed_sum_ask_read(P2pBlock piece, P2pFeedSumAsk *ask)
 {
+	uint8_t order[P2P_FEED_DIGEST_SIZE];
 	P2pReader r;
 
 	p2p_reader_init(&r, piece.bytes, piece.length);
 	if (p2p_get_varint(&r) != SUM_ASK_MARK)
 		return false;
-	(void) p2p_get_bytes(&r, P2P_FEED_DIGEST_SIZE);
+	p2p_get_raw(&r, order, sizeof(order));
 	ask->rows = p2p_get_varint(&r);
 	ask->cursor = block_get(&r, SIZE_MAX);
-	return !r.bad && p2p_reader_left(&r) == 0 && ask->rows > 0;
+	return !r.bad && p2p_reader_left(&r) == 0 && ask->rows > 0 &&
+		   memcmp(order, no_order, sizeof(order)) == 0;
 }
 
 void
