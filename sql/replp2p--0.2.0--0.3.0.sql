@@ -549,7 +549,7 @@ CREATE OR REPLACE VIEW replp2p.conflicts AS
 						 (SELECT node_name FROM replp2p.member_names WHERE slot = h.remote_slot) AS remote_origin) r;
 COMMENT ON COLUMN replp2p.conflicts.is_loss IS 'Whether a write has lost. If not, the row has both, or one has overwritten the other as on one server.';
 COMMENT ON COLUMN replp2p.conflicts.resolution IS 'apply_remote or keep_local (that version won), merged, partly_lost (merged, but a statement has lost), displaced, or error_winner_stands (a custom function failed or a merged row was invalid, and the latest version won).';
-COMMENT ON COLUMN replp2p.feeds.state IS 'current, starting, comparing, not sent (by the partner), not received (by the partner), late, failing, broken (by a schema change), stopped, or elsewhere (this node cannot tell, for example while a member runs release 0.2.0).';
+COMMENT ON COLUMN replp2p.feeds.state IS 'current, starting, comparing, not sent (by the partner), not received (by the partner), late, failing, broken (by a schema change or a long lock), stopped, or elsewhere (this node cannot tell, for example while a member runs release 0.2.0).';
 COMMENT ON COLUMN replp2p.feeds.lag IS 'Time since the last complete round on any member. If none is known, time since the rounds are missed.';
 
 COMMENT ON VIEW replp2p.conflicts IS
@@ -834,7 +834,7 @@ BEGIN
 END
 $$;
 
-COMMENT ON COLUMN replp2p.waiting_rows.reason IS 'duplicate, filter, referenced, no partition, unsettled (displaced or being merged at the sender), or unfit, followed by the cause and the remedy.';
+COMMENT ON COLUMN replp2p.waiting_rows.reason IS 'duplicate, filter, referenced, no partition, unsettled (displaced, being merged or too large at the sender), or unfit: with the cause and the remedy. It quotes no value; the server log has the whole error.';
 
 -- No client may switch off the trigger of a received table (src/pg/feeds/guard_trigger.c).
 DO $$

@@ -3943,7 +3943,7 @@ COMMENT ON COLUMN replp2p.feeds.direction IS 'send or receive.';
 COMMENT ON COLUMN replp2p.feeds.relation IS 'The table.';
 COMMENT ON COLUMN replp2p.feeds.filter IS 'Which rows; null for all.';
 COMMENT ON COLUMN replp2p.feeds.columns IS 'Which columns are sent or written; null for all.';
-COMMENT ON COLUMN replp2p.feeds.state IS 'current, starting, comparing, not sent (by the partner), not received (by the partner), late, failing, broken (by a schema change), stopped, or elsewhere (this node cannot tell, for example while a member runs release 0.2.0).';
+COMMENT ON COLUMN replp2p.feeds.state IS 'current, starting, comparing, not sent (by the partner), not received (by the partner), late, failing, broken (by a schema change or a long lock), stopped, or elsewhere (this node cannot tell, for example while a member runs release 0.2.0).';
 COMMENT ON COLUMN replp2p.feeds.lag IS 'Time since the last complete round on any member. If none is known, time since the rounds are missed.';
 COMMENT ON COLUMN replp2p.feeds.missing_columns IS 'Columns that the partner sends, and the table lacks.';
 COMMENT ON COLUMN replp2p.feeds.error_message IS 'Why the last round has failed, or the feed is broken.';
@@ -3959,7 +3959,7 @@ COMMENT ON VIEW replp2p.waiting_rows IS 'the keys whose rows may differ from tho
 COMMENT ON COLUMN replp2p.waiting_rows.partner IS 'Name of the partner.';
 COMMENT ON COLUMN replp2p.waiting_rows.relation IS 'The table.';
 COMMENT ON COLUMN replp2p.waiting_rows.key IS 'The key; null for a role that cannot read the table.';
-COMMENT ON COLUMN replp2p.waiting_rows.reason IS 'duplicate, filter, referenced, no partition, unsettled (displaced or being merged at the sender), or unfit, followed by the cause and the remedy.';
+COMMENT ON COLUMN replp2p.waiting_rows.reason IS 'duplicate, filter, referenced, no partition, unsettled (displaced, being merged or too large at the sender), or unfit: with the cause and the remedy. It quotes no value; the server log has the whole error.';
 COMMENT ON COLUMN replp2p.waiting_rows.since IS 'Since when it waits.';
 
 --

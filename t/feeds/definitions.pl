@@ -107,6 +107,7 @@ my @cases = (
 		$hq->sql('a', q{INSERT INTO supplier VALUES ('us', 1), ('ca', 1)});
 		$shop->sql('s', q{INSERT INTO supplier VALUES ('eu', 1), ('eu', 2)});
 		send_table(q{'supplier'});
+		like(receive_table(q{'supplier', '{}'}), qr/filter is empty/, 'an empty filter');
 		like(receive_table(q{'supplier'}), qr/would replace 2 rows.*replace => true/s, 'a forgotten filter');
 		is(receive_table(q{'supplier', '{"region": "us"}'}), 'no error', 'a filter without own rows');
 		arrives($shop, 'supplier', '(eu,1) (eu,2) (us,1)', 'keeps them');
@@ -164,10 +165,14 @@ my @cases = (
 		$hq->sql('a', 'UPDATE sale SET n = 1');
 		ok($shop->eventually('s', 'SELECT reason FROM replp2p.waiting_rows', 'duplicate'), 'a row waits for the value of a purged one');
 		is($shop->sql('s', rows_query('sale')), '(1,1) (2,3) (4,4)', 'and keeps its old version');
+		$hq->sql('a', 'UPDATE sale SET n = 5');
+		arrives($shop, 'sale', '(1,1) (2,3) (4,5)', 'until it fits');
 		like(receive_table(q{'sale'}), qr/would replace 3 rows.*deletes => false/s, 'a forgotten argument deletes nothing');
 		$shop->ddl(q{SELECT replp2p.stop_table('hq', 'sale')});
 		like(receive_table(q{'sale'}), qr/would replace 3 rows/, 'nor after stop_table()');
 		is(receive_table(q{'sale', deletes => false}), 'no error', 'the same feed can begin again');
+		send_table(q{'sale', columns => '{id}'});
+		arrives($shop, 'sale', '(1,) (2,) (4,)', 'a column that is taken out also leaves the kept rows');
 	},
 
 	'No catalog shows a definition to an ordinary role' => sub {

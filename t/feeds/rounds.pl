@@ -146,8 +146,8 @@ my @cases = (
 		$shop->ddl(q{ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'});
 		waits($shop, 'note', 'none', 'until it fits');
 		$shop->ddl('ALTER TABLE note DROP CONSTRAINT note_pkey, ADD PRIMARY KEY (id, n)');
-		fails($shop, 'cannot receive table "note"', 'a key that does not fit ends the round');
-		ok(Replp2p::Cluster::wait_until(sub { feeds_report($hq) =~ /does not write the rows/ }), 'the sender notices that');
+		ok(feed_state($shop, 's', 'broken', q{relation = 'note'::regclass}), 'a key that does not fit stops the table');
+		ok(feed_state($hq, 'a', 'not received', q{relation = 'note'::regclass}), 'the sender notices that');
 		$shop->ddl('ALTER TABLE note DROP CONSTRAINT note_pkey, ADD PRIMARY KEY (id)');
 		ok(feed_state($shop, 's', 'current', q{direction = 'receive'}), 'until it fits');
 	},

@@ -111,6 +111,26 @@ my @cases = (
 		$_->run('COMMIT') foreach @sessions;
 	},
 
+	'A long lock on a table with changes holds up only that table' => sub {
+		both('CREATE TABLE busy (id int PRIMARY KEY)');
+		down('busy');
+		my $at_shop = Replp2p::Psql->new('psql', '-d', $shop->node('s')->connstr('postgres'));
+		my $at_hq = Replp2p::Psql->new('psql', '-d', $hq->node('h')->connstr('postgres'));
+		my $is_locked = q{SELECT error_message ~ 'locked by another session' FROM replp2p.feeds WHERE relation = 'busy'::regclass};
+
+		phase_is('busy', 'c') or die feeds_report($shop);
+		$at_shop->run('BEGIN; CREATE INDEX ON busy (id)');
+		first_sql($hq, 'INSERT INTO busy VALUES (1)');
+		others_flow('while the receiver builds an index');
+		ok($shop->eventually('s', $is_locked), 'its view names the lock');
+		$at_hq->run('BEGIN; LOCK busy');
+		$at_shop->run('COMMIT');
+		others_flow('while the sender has locked it');
+		ok($hq->eventually('h', $is_locked), 'so does that of the sender');
+		$at_hq->run('COMMIT');
+		arrives($shop, 'busy', '(1)', 'afterwards, the table catches up');
+	},
+
 	'Equal rows are compared by their sums, and each difference is found' => sub {
 		my $sum = 'SELECT count(*), sum(hashtext(r::text)) FROM item r';
 		my sub refresh

@@ -22,6 +22,7 @@
 
 #include "feeds/answer.h"
 #include "feeds/changes.h"
+#include "feeds/locks.h"
 #include "feeds/read_rows.h"
 #include "feeds/row_limit.h"
 #include "feeds/row_sum.h"
@@ -286,12 +287,24 @@ asks_read(const P2pFeedMessage *request, uint8 *hash, bool *is_busy)
 	return asks;
 }
 
+/* Return whether a request names the digest of a table. Zeros stand for none. */
+static bool
+has_digest(const P2pFeedAsk *ask)
+{
+	static const uint8 none[P2P_FEED_DIGEST_SIZE];
+
+	return memcmp(ask->digest, none, sizeof(none)) != 0;
+}
+
 /* Choose the outcome of a table that has a feed. */
 static void
-outcome_choose(Asked *asked, const RpPartner *partner, const RpFeed *feed)
+outcome_choose(Asked *asked, const RpPartner *partner, const RpFeed *feed, bool is_held_up)
 {
-	RpOutline outline = rp_outline(partner, feed, (P2pBlock) {NULL, 0});
+	RpOutline outline;
 
+	if ((is_held_up || !has_digest(&asked->ask)) && rp_feed_table_is_locked(feed))
+		return;
+	outline = rp_outline(partner, feed, (P2pBlock) {NULL, 0});
 	if (outline.fault != 0)
 		return;
 	memcpy(asked->part.digest, outline.hashes.digest, P2P_FEED_DIGEST_SIZE);
@@ -313,6 +326,7 @@ static void
 outcomes_choose(RpNode *node, const RpPartner *partner, const List *asks)
 {
 	HTAB *feeds = rp_feeds_index(partner->feeds[RP_SEND]);
+	bool is_held_up = rp_rounds_are_held_up(partner, RP_SEND);
 	List *unreceived = NIL;
 	const ListCell *cell;
 
@@ -322,7 +336,7 @@ outcomes_choose(RpNode *node, const RpPartner *partner, const List *asks)
 		const RpFeed *feed = rp_feeds_take(feeds, asked->ask.schema, asked->ask.table);
 
 		if (feed != NULL)
-			outcome_choose(asked, partner, feed);
+			outcome_choose(asked, partner, feed, is_held_up);
 		if (feed != NULL && asked->part.outcome != P2P_PART_DESCRIBED && !asked->flows)
 			unreceived = lappend(unreceived, unconstify(RpFeed *, feed));
 	}
@@ -339,15 +353,6 @@ tables_close(const List *asks)
 		if (((Asked *) lfirst(cell))->changes.table != NULL)
 			rp_feed_table_close(((Asked *) lfirst(cell))->changes.table);
 	}
-}
-
-/* Return whether a request names the digest of a table. Zeros stand for none. */
-static bool
-has_digest(const P2pFeedAsk *ask)
-{
-	static const uint8 none[P2P_FEED_DIGEST_SIZE];
-
-	return memcmp(ask->digest, none, sizeof(none)) != 0;
 }
 
 /* Return whether the receiver must learn that a table has another definition, or none. */

@@ -37,9 +37,14 @@
 #include "query/pinned_name.h"
 #include "schema/send/publish.h"
 #include "schema/turn/lock.h"
+#include "support/monotonic.h"
 #include "support/pinned_settings.h"
 #include "support/texts.h"
+#include "support/wait.h"
 #include "tables/feed_label.h"
+
+#define CREATION_US (10 * USECS_PER_SEC)
+#define LOOK_MS 10
 
 PG_FUNCTION_INFO_V1(rp_add_partner);
 PG_FUNCTION_INFO_V1(rp_drop_partner);
@@ -57,10 +62,21 @@ typedef struct Defining
 	int settings_level;
 } Defining;
 
+/* A script defines its feeds right after create_group(), whose node is active a moment later. */
+static RpNode *
+node_await(const char *function)
+{
+	int64 until_us = rp_monotonic_us() + CREATION_US;
+
+	while (rp_node_status(rp_node_required()) == RP_NODE_CREATING && rp_monotonic_us() < until_us)
+		rp_pause(LOOK_MS, RP_WAIT_NODE_STATUS);
+	return rp_active_node_required(function);
+}
+
 static Defining
 defining_begin(const char *function)
 {
-	Defining defining = {rp_active_node_required(function)};
+	Defining defining = {node_await(function)};
 
 	rp_writable_required(function);
 	if (!superuser())
@@ -419,6 +435,9 @@ feed_of_call(FunctionCallInfo fcinfo, const Defining *defining, RpDirection dire
 				errmsg("table with OID %u does not exist", feed.table));
 	if (is_given(fcinfo, ARG_FILTER))
 		feed.filter = rp_filter_canonical(PG_GETARG_JSONB_P(ARG_FILTER), feed.table);
+	if (feed.filter != NULL && rp_filter_columns(feed.filter) == NIL)
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE), errmsg("the filter is empty"),
+				errhint("To choose all rows, leave it out."));
 	if (is_given(fcinfo, ARG_COLUMNS))
 		feed.columns = columns_argument(PG_GETARG_ARRAYTYPE_P(ARG_COLUMNS));
 	feed.keeps_rows = is_given(fcinfo, ARG_DELETES) && !PG_GETARG_BOOL(ARG_DELETES);

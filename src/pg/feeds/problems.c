@@ -10,14 +10,13 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
 #include "storage/lock.h"
-#include "utils/guc.h"
 #include "utils/lsyscache.h"
 
+#include "feeds/locks.h"
 #include "feeds/problems.h"
 #include "feeds/table.h"
 #include "query/catalog.h"
 #include "support/attempt.h"
-#include "support/pinned_settings.h"
 
 typedef struct Trial
 {
@@ -88,15 +87,16 @@ feed_try(void *arg)
 {
 	const Trial *trial = arg;
 	RpFeedTable *table;
-	int level;
 
 	rp_feed_whole_check(trial->feed);
 	if (trial->flows)
 		return;
-	level = NewGUCNestLevel();
-	rp_setting_override("lock_timeout", "1ms");
+	if (rp_feed_table_is_locked(trial->feed))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("table \"%s\" is locked by another session",
+					   get_rel_name(trial->feed->table)),
+				errhint("The feed continues when that has ended; see pg_locks."));
 	table = rp_feed_table_open(trial->feed, AccessShareLock);
-	AtEOXact_GUC(false, level);
 	if (table == NULL)
 		return;
 	if (trial->feed->direction == RP_SEND)

@@ -17,6 +17,7 @@
 #include "conflict/writing.h"
 #include "feeds/comparison.h"
 #include "feeds/feed_node.h"
+#include "feeds/locks.h"
 #include "feeds/receive.h"
 #include "feeds/references.h"
 #include "feeds/unfit.h"
@@ -169,6 +170,8 @@ table_restart(const RpPartner *partner, ReceivedPart *received, int64 round)
 	description_check(part->columns);
 	memcpy(state->digest, part->digest, sizeof(state->digest));
 	state->columns = part->columns;
+	if (rp_feed_table_is_locked(received->feed))
+		return;
 	received->outline = rp_outline(partner, received->feed, part->columns);
 	if (received->outline.fault == ERRCODE_PROTOCOL_VIOLATION)
 		rp_wire_refuse();

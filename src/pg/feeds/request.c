@@ -19,6 +19,7 @@
 
 #include "feeds/comparison.h"
 #include "feeds/feed_node.h"
+#include "feeds/locks.h"
 #include "feeds/request.h"
 #include "support/settings.h"
 
@@ -40,6 +41,7 @@ typedef struct Requesting
 	const RpReceiverState *state;
 	List *waiting; /* RpWaitingKey *, by their tables */
 	uint32 budget;
+	bool is_held_up;
 	bool is_due;
 	bool is_urgent;
 } Requesting;
@@ -114,7 +116,11 @@ table_ask(Requesting *requesting, const RpFeed *feed, Wanted *wanted)
 	requesting->is_due |= state == NULL;
 	if (state == NULL || state->columns.length == 0)
 		return;
-	wanted->outline = rp_outline(requesting->partner, feed, state->columns);
+	if ((requesting->is_held_up || state->phase == RP_PHASE_NOT_SENT) &&
+		rp_feed_table_is_locked(feed))
+		wanted->outline = (RpOutline) {.fault = ERRCODE_LOCK_NOT_AVAILABLE};
+	else
+		wanted->outline = rp_outline(requesting->partner, feed, state->columns);
 	if (state->phase == RP_PHASE_NOT_SENT && wanted->outline.fault != 0)
 	{
 		table_decline(state, ask);
@@ -212,7 +218,8 @@ rp_feed_request(RpNode *node, const char *name, uint32 budget, RpTicket *ticket)
 	const RpPartner *partner = rp_partner_required(definitions, name);
 	TimestampTz now = GetCurrentTimestamp();
 	P2pFeedMessage request = {P2P_FEED_REQUEST, .budget = budget};
-	Requesting requesting = {partner, .budget = budget};
+	Requesting requesting = {partner, .budget = budget,
+							 .is_held_up = rp_rounds_are_held_up(partner, RP_RECEIVE)};
 	const RpReceiverState *state;
 
 	rp_feed_node_required(node, definitions);

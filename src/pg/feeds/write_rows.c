@@ -18,6 +18,9 @@
  * them, and receive.c repeats it carefully if it fails. A key that is known to be unfit always gets
  * a subtransaction.
  *
+ * With deletes => false, step 1 deletes nothing, and a row that step 3 leaves out gets its old
+ * version back.
+ *
  * A row that step 3 inserts again takes the receiver's own columns from its deleted version. If it
  * has to wait, own_values.c keeps them.
  */
@@ -265,6 +268,23 @@ inputs_prepare(Writing *writing)
 	MemoryContextSwitchTo(old);
 }
 
+/* Set value i of the current row from its text, or to the default if the column is withdrawn. */
+static void
+value_read(Writing *writing, int i, char *text)
+{
+	ColumnInput *input = &writing->inputs[i];
+	RpOwner before;
+
+	rp_owner_begin(input->role, &before);
+	writing->nulls[i] = text == NULL;
+	writing->values[i] =
+		input->reset != NULL
+			? ExecEvalExpr(input->reset, CreateStandaloneExprContext(), &writing->nulls[i])
+			: InputFunctionCall(&input->function, text, input->ioparam,
+								writing->table->columns[i].typmod);
+	rp_owner_end(&before);
+}
+
 /* Callback of trial_run(): read the values of the row. */
 static void
 values_parse(void *arg)
@@ -279,9 +299,7 @@ values_parse(void *arg)
 	for (int i = 0; i < table->ncolumns; i++)
 	{
 		const RpFeedColumn *column = &table->columns[i];
-		ColumnInput *input = &writing->inputs[i];
 		P2pBlock sent = {NULL, 0};
-		RpOwner before;
 		char *text;
 
 		if (i < table->nsent)
@@ -295,13 +313,7 @@ values_parse(void *arg)
 		text = i >= table->nsent    ? linitial(column->one->texts)
 			   : sent.bytes != NULL ? rp_wire_string(sent)
 									: NULL;
-		rp_owner_begin(input->role, &before);
-		writing->nulls[i] = text == NULL;
-		writing->values[i] =
-			input->reset != NULL
-				? ExecEvalExpr(input->reset, CreateStandaloneExprContext(), &writing->nulls[i])
-				: InputFunctionCall(&input->function, text, input->ioparam, column->typmod);
-		rp_owner_end(&before);
+		value_read(writing, i, text);
 	}
 	writing->parsed = NULL;
 	rp_owner_end(&as_owner);
@@ -362,7 +374,7 @@ trial_run(Trial *trial, void (*work)(void *trial))
 		return true;
 	}
 	/* invalid bytes are a fault of the message, and not of the row */
-	if (trial->destination == NULL)
+	if (trial->destination == NULL && trial->row->received->entry.has_row)
 		(void) rp_wire_tuple_is_translatable(trial->row->received->entry.row,
 											 writing->table->nsent);
 	if ((error = rp_attempt_if(work, trial, rp_error_is_of_row)) == NULL)
@@ -518,6 +530,46 @@ row_remove(Writing *writing, Row *row)
 
 	if (destination != NULL)
 		local_delete(writing, destination, row);
+}
+
+/* Callback of trial_run(): take the values of the stored row, but reset the withdrawn ones. */
+static void
+values_withdraw(void *arg)
+{
+	const Trial *trial = arg;
+	Writing *writing = trial->writing;
+	const Destination *former = trial->row->former;
+
+	for (int i = 0; i < writing->table->ncolumns; i++)
+	{
+		AttrNumber attnum = former->leaf->attnums[i];
+
+		if (attnum > 0 && writing->table->columns[i].is_withdrawn)
+			value_read(writing, i, NULL);
+		else if (attnum > 0)
+			writing->values[i] = slot_getattr(former->open->local, attnum, &writing->nulls[i]);
+	}
+}
+
+/* In place of step 1, if the receiver keeps the row. */
+static void
+row_keep(Writing *writing, Row *row)
+{
+	const P2pFeedEntry *entry = &row->received->entry;
+	Destination *destination = !entry->has_row ? row_find(writing, row, entry->key) : NULL;
+	Trial trial = {writing, row, .is_update = true};
+
+	if (destination == NULL || !trial_run(&trial, values_withdraw))
+		return;
+	trial.destination = destination;
+	incoming_fill(writing, destination);
+	if (!local_is_equal(destination->open))
+		incoming_store(&trial);
+	if (trial.conflicts)
+	{
+		stored_delete(writing, destination, row, destination->open->store);
+		row->received->wait.cause = RP_WAITS_DUPLICATE;
+	}
 }
 
 static void
@@ -769,8 +821,7 @@ rp_received_rows_write(RpRoundWrites *round, RpFeedTable *table, const List *ent
 	if (!table_is_fit(&writing, rows))
 		return;
 	inputs_prepare(&writing);
-	if (!table->feed->keeps_rows)
-		rows_visit(&writing, rows, row_remove);
+	rows_visit(&writing, rows, table->feed->keeps_rows ? row_keep : row_remove);
 	rows_visit(&writing, rows, row_update);
 	rows_visit(&writing, writing.inserts, row_insert);
 	deferred_judge(&writing);

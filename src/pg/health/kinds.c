@@ -687,8 +687,7 @@ static const RpKind kinds[] = {
 		 "partner's group has its key. Make the row smaller, or leave out the column by the "
 		 "argument columns of replp2p.send_table()."},
 	[P2P_FOUND_FEED_BROKEN] =
-		{"feeds", WARN,
-		 "the feed of table {b} with partner {a} no longer fits the schema" OF_PARTNERS "{more}",
+		{"feeds", WARN, "the feed of table {b} with partner {a} is broken" OF_PARTNERS "{more}",
 		 "See error_message in replp2p.feeds. Correct the table, or define its feed again.", true},
 	[P2P_FOUND_FEEDS_UNDEFINED] =
 		{"feeds", WARN, "the definitions of feeds are missing, so these do not run",
