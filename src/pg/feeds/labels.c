@@ -39,6 +39,7 @@
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "schema/send/publish.h"
+#include "server/compat_values.h"
 #include "support/random.h"
 #include "support/settings.h"
 #include "tables/feed_label.h"
@@ -111,8 +112,8 @@ definition_fetch(Reading *reading, int64 id)
 	row = systable_getnext(scan);
 	if (row != NULL)
 		definition =
-			&DatumGetJsonbPCopy(heap_getattr(row, DEFINITION_COLUMN,
-											 RelationGetDescr(reading->definitions), &isnull))
+			&DatumGetJsonbPCopy(rp_tuple_column(row, DEFINITION_COLUMN,
+												RelationGetDescr(reading->definitions), &isnull))
 				 ->root;
 	systable_endscan(scan);
 	return definition;
@@ -213,8 +214,8 @@ rp_labels_read(const char *provider, Oid table)
 		bool isnull;
 
 		label_add(&reading, (FormData_pg_seclabel *) GETSTRUCT(row),
-				  TextDatumGetCString(heap_getattr(row, Anum_pg_seclabel_label,
-												   RelationGetDescr(labels), &isnull)));
+				  TextDatumGetCString(rp_tuple_column(row, Anum_pg_seclabel_label,
+													  RelationGetDescr(labels), &isnull)));
 	}
 	systable_endscan(scan);
 	UnregisterSnapshot(reading.snapshot);
