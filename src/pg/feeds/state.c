@@ -108,8 +108,8 @@ names_compare(const RpReceivedTable *table, P2pBlock schema, P2pBlock name)
 	return order != 0 ? order : rp_blocks_compare(table->name, name);
 }
 
-int
-rp_received_tables_compare(const ListCell *a, const ListCell *b)
+static int
+states_compare(const ListCell *a, const ListCell *b)
 {
 	const RpReceivedTable *second = lfirst(b);
 
@@ -145,7 +145,7 @@ rp_feed_state_read(int64 partner_id)
 	for (uint64 row = 0; row < n; row++)
 		state->tables = lappend(state->tables, table_read(row));
 	rp_catalog_close(&catalog);
-	list_sort(state->tables, rp_received_tables_compare);
+	list_sort(state->tables, states_compare);
 	return state;
 }
 

@@ -62,8 +62,6 @@ void rp_feed_state_open(RpCatalog *catalog);
 
 /* Return the state for a partner, in CurrentMemoryContext. It is all zeros if there is none. */
 RpReceiverState *rp_feed_state_read(int64 partner_id);
-/* Compare the names of two RpReceivedTable, for list_sort(). */
-int rp_received_tables_compare(const ListCell *a, const ListCell *b);
 /* Return the state of a table in a list that is sorted in that way, or NULL. */
 RpReceivedTable *rp_received_table_find(const List *tables, P2pBlock schema, P2pBlock name);
 /* Store the state as the next round, with its dirty tables. Forget the tables in `dropped`. */
