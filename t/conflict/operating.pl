@@ -181,7 +181,7 @@ is(failed('c', 'origin, relation, operation, key, remote_row, sqlstate, error_me
 is(failed('c', "seq - $before"), 1, 'with its transaction');
 ok($g->eventually('c', 'SELECT attempts > 1 AND last_attempt > first_attempt AND stamp < now() FROM replp2p.failed_changes'),
 	'and tried again');
-is($g->sql('c', "SELECT state FROM replp2p.stat_lag WHERE origin = 'a'"), 'error', 'its origin is stopped');
+ok($g->eventually('c', "SELECT state FROM replp2p.stat_lag WHERE origin = 'a'", 'error'), 'its origin is stopped');
 $g->sql('b', "INSERT INTO other VALUES (1002, 'flows')");
 ok($g->eventually('c', 'SELECT count(*) = 1 FROM other WHERE id = 1002'), 'another origin flows');
 is($g->sql('c', 'SELECT count(*) FROM other WHERE id = 1001'), 0, 'the rest of the transaction waits');
