@@ -12,6 +12,7 @@
 #include "access/htup_details.h"
 #include "access/xact.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
 #include "utils/snapmgr.h"
 
 #include "conflict/writing.h"
@@ -125,6 +126,8 @@ alteration_refuse(void)
 static void
 received_open(ReceivedPart *received)
 {
+	/* with a weaker lock first, the round could deadlock with stop_table() */
+	LockRelationOid(received->feed->table, RowExclusiveLock);
 	if (received->table == NULL && (received->table = rp_outline_open(&received->outline)) == NULL)
 		alteration_refuse();
 	received->table->snapshot = SnapshotSelf;
