@@ -818,14 +818,26 @@ sub restart
 }
 
 # Drop the replication slot of a running node. Capture first misses what `before` writes: SQL, or a function.
+# The launcher runs during these writes, because gossip may exit at any time in order to be started again.
 sub lose_slot
 {
 	my ($self, $name, $before) = @_;
-	my $launcher = $self->suspend($name, 'launcher');
+	my $running = 'FROM replp2p.stat_capture WHERE pid IS NOT NULL';
+	my $capture;
 
 	may_end($SLOT_IS_MISSING);
-	$self->sql($name, 'SELECT pg_terminate_backend(pid, 60000) FROM replp2p.stat_capture');
-	ref $before ? $before->() : $self->sql($name, $before) if $before;
+	if ($before)
+	{
+		$self->eventually($name, "SELECT EXISTS (SELECT $running)") or confess "capture does not run on $name";
+		$capture = $self->suspend($name, $self->sql($name, "SELECT pid $running"));
+		ref $before ? $before->() : $self->sql($name, $before);
+	}
+
+	my $launcher = $self->suspend($name, 'launcher');
+
+	kill $_, $capture foreach $capture ? ('TERM', 'CONT') : ();
+	$self->sql($name, "SELECT pg_terminate_backend(pid, 60000) $running");
+	$self->eventually($name, q{SELECT NOT bool_or(active) IS TRUE FROM pg_replication_slots WHERE plugin = 'replp2p'}) or confess "the slot of $name stays in use";
 	$self->sql($name, q{SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE plugin = 'replp2p'});
 	kill 'CONT', $launcher;
 }
