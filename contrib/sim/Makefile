@@ -118,13 +118,13 @@ $(BUILD)/hold: hold/hold.c $(MODEL) $(CORE)/p2p_hold.h | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
 TERMS := terms/group.c terms/group.h $(wildcard $(CORE)/*.h) \
-	$(patsubst %,$(CORE)/p2p_%.c,terms spoke_terms canvass election_state succession elector voids awaited vector buf types)
+	$(patsubst %,$(CORE)/p2p_%.c,terms spoke_terms canvass election_state succession elector reserve voids awaited vector buf types)
 
 $(BUILD)/terms: terms/seeds.c terms/succession.c terms/lines.c terms/spokes.c random.c $(TERMS) | $(FOLDERS)
-	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=8 -DP2P_MAX_VOIDS=1 $(filter %.c,$^) -o $@
+	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=8 -DP2P_MAX_VOIDS=4 -DP2P_RESERVE_SEQS=3 $(filter %.c,$^) -o $@
 
 $(BUILD)/terms_search: terms/search.c $(MODEL) $(TERMS) | $(FOLDERS)
-	@$(CC) $(CFLAGS) -flto -Imodel -DP2P_MAX_MEMBERS=3 -DP2P_MAX_VOIDS=1 $(filter %.c,$^) -o $@
+	@$(CC) $(CFLAGS) -flto -Imodel -DP2P_MAX_MEMBERS=3 -DP2P_MAX_VOIDS=4 -DP2P_RESERVE_SEQS=3 $(filter %.c,$^) -o $@
 
 TURN := turn/group.c turn/group.h $(patsubst %,$(CORE)/p2p_%,turn.c turn.h types.c types.h)
 

@@ -19,6 +19,8 @@
 #define FLAG_NOT_FINAL 0x02
 #define FLAG_TENURE 0x04
 #define FLAG_HOLD 0x08
+#define FLAG_PLACEHOLDER 0x10
+#define KNOWN_FLAGS (FLAG_PARTIAL | FLAG_NOT_FINAL | FLAG_TENURE | FLAG_HOLD | FLAG_PLACEHOLDER)
 #define FLAGS_AT 6
 #define LZ4_MAX_RATIO 255 /* one byte of an LZ4 block expands to at most this many */
 
@@ -62,6 +64,8 @@ put_header(P2pWriter *w, const P2pBatch *batch)
 		flags |= FLAG_TENURE;
 	if (batch->held != 0)
 		flags |= FLAG_HOLD;
+	if (batch->is_placeholder)
+		flags |= FLAG_PLACEHOLDER;
 
 	p2p_put_bytes(w, magic, sizeof(magic));
 	p2p_put_u8(w, batch->protocol);
@@ -136,13 +140,13 @@ get_preamble(P2pReader *r, P2pBatch *batch)
 		return P2P_TORN;
 	if (memcmp(found, magic, sizeof(magic)) != 0)
 		return P2P_CORRUPT;
-	if (!p2p_version_is_readable(batch->protocol) ||
-		(flags & ~(FLAG_PARTIAL | FLAG_NOT_FINAL | FLAG_TENURE | FLAG_HOLD)) != 0)
+	if (!p2p_version_is_readable(batch->protocol) || (flags & ~KNOWN_FLAGS) != 0)
 		return P2P_BAD_VERSION;
 	if (zero != 0)
 		return P2P_CORRUPT;
 	batch->span.partial = (flags & FLAG_PARTIAL) != 0;
 	batch->span.final = (flags & FLAG_NOT_FINAL) == 0;
+	batch->is_placeholder = (flags & FLAG_PLACEHOLDER) != 0;
 	return P2P_OK;
 }
 
@@ -260,4 +264,26 @@ p2p_batch_verify(const P2pBatch *batch, const void *bytes, const P2pId *group,
 					batch->signature))
 		return P2P_BAD_SIGNATURE;
 	return check_body(batch);
+}
+
+bool
+p2p_batch_is_chained(const P2pBatch *batch, const P2pCursor *cursor)
+{
+	return memcmp(batch->previous_hash, cursor->hash, P2P_HASH_SIZE) == 0;
+}
+
+bool
+p2p_batch_continues(const P2pBatch *batch, const P2pCursor *cursor)
+{
+	return p2p_batch_is_chained(batch, cursor) ||
+		   (batch->is_placeholder != cursor->is_placeholder && batch->tenure != 0 &&
+			batch->tenure == cursor->tenure);
+}
+
+void
+p2p_batch_append(const P2pBatch *batch, P2pCursor *cursor)
+{
+	p2p_cursor_advance(cursor, &batch->span, batch->hash);
+	cursor->tenure = batch->tenure;
+	cursor->is_placeholder = batch->is_placeholder;
 }

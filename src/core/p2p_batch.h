@@ -8,7 +8,7 @@
  *	       4    1  protocol version in which it is written (p2p_version.h)
  *	       5    1  compression of the body: 0 none, 1 LZ4 block
  *	       6    1  flags: 1 = a part of a large transaction, 2 = not its last part, 4 = tenure,
- *	               8 = hold
+ *	               8 = hold, 16 = placeholder
  *	       7    1  zero
  *	       8   16  group id
  *	      24   16  origin: node id
@@ -72,6 +72,7 @@ typedef struct P2pBatch
 	 * earlier parts (p2p_hold.h). 0: they refer to nothing before this batch.
 	 */
 	uint64_t held;
+	bool is_placeholder; /* an empty transaction in a reserve (p2p_reserve.c) */
 	uint32_t raw_length; /* length of the uncompressed body */
 	/* p2p_batch_parse() and p2p_batch_seal() set the remaining fields. */
 	uint8_t body_hash[P2P_HASH_SIZE];
@@ -116,5 +117,15 @@ P2pStatus p2p_batch_check(const P2pBatch *batch, const P2pId *group,
  */
 P2pStatus p2p_batch_verify(const P2pBatch *batch, const void *bytes, const P2pId *group,
 						   const uint8_t public_key[P2P_PUBLIC_KEY_SIZE]);
+
+/*
+ * Return whether a batch may follow the last one of a log that is not empty. Usually it must have
+ * the hash of that batch. But within a reserve, logs have early batches or placeholders in any mix.
+ */
+bool p2p_batch_continues(const P2pBatch *batch, const P2pCursor *cursor);
+/* Return whether a batch has the hash of the last one of a log. */
+bool p2p_batch_is_chained(const P2pBatch *batch, const P2pCursor *cursor);
+/* Move the cursor of a log past a batch that is appended to it. */
+void p2p_batch_append(const P2pBatch *batch, P2pCursor *cursor);
 
 #endif /* P2P_BATCH_H */

@@ -15,8 +15,7 @@
  *
  * An origin divides its log into batches only once, so an honest node never sends an impossible
  * batch. Calling it a gap refuses it without deciding which node lied. The caller checks whether a
- * batch continues the hash chain: once the log has started, it compares the batch's previous hash
- * with that of the cursor.
+ * batch continues the hash chain: once the log has started, it calls p2p_batch_continues().
  *
  * An empty log accepts any batch as its first, except one from the middle of a large transaction,
  * whose first parts would be missing forever.

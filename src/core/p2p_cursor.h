@@ -18,6 +18,8 @@ typedef struct P2pCursor
 	uint32_t parts;              /* number of parts of transaction seq + 1 in the log */
 	bool started;                /* false: the log is empty and may begin anywhere */
 	uint8_t hash[P2P_HASH_SIZE]; /* hash of the last batch in the log; zeros if there is none */
+	bool is_placeholder;         /* that batch is one; set by p2p_batch_append() */
+	uint64_t tenure;             /* of that batch; likewise */
 } P2pCursor;
 
 /* How a batch relates to the end of its origin's change log. */

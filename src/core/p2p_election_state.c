@@ -48,7 +48,7 @@ shall_serve(const P2pElector *e)
 static bool
 can_begin(const P2pElector *e)
 {
-	return shall_serve(e) && p2p_elector_is_established(e) &&
+	return shall_serve(e) && p2p_elector_is_established(e) && p2p_elector_has_cut_reserve(e) &&
 		   p2p_vector_covers(&e->facts.applied, &e->record.config.cuts);
 }
 
@@ -104,6 +104,13 @@ p2p_election_state_follow(P2pElector *e)
 {
 	P2pElectionState next;
 
+	/* the tables end exactly at the cut, so there is nothing to take back */
+	if (p2p_reserve_is_open(&e->facts.reserve, &e->record) &&
+		p2p_elector_fate(e) == P2P_FATE_CHOSEN)
+	{
+		e->record.rewound_seq = e->facts.led_seq;
+		e->is_dirty = true;
+	}
 	while ((next = state_next(e)) != e->state)
 		state_set(e, next);
 }

@@ -7,6 +7,7 @@
 #include "p2p_elector.h"
 
 #include "p2p_awaited.h"
+#include "p2p_election_state.h"
 
 P2pFate
 p2p_fate(const P2pTermRecord *record, const P2pOrigin *origin, uint64_t seq, uint64_t tenure)
@@ -18,21 +19,42 @@ p2p_fate(const P2pTermRecord *record, const P2pOrigin *origin, uint64_t seq, uin
 	return p2p_voids_have(&record->chosen_voids, tenure, seq) ? P2P_FATE_VOID : P2P_FATE_CHOSEN;
 }
 
+void
+p2p_elector_facts_limit(P2pElector *e)
+{
+	P2pTermFacts *facts = &e->facts;
+	uint64_t limit = p2p_reserve_limit(&facts->reserve, &e->record, &e->self);
+
+	if (limit == UINT64_MAX)
+		return;
+	(void) p2p_vector_set(&facts->stored, &e->self, limit);
+	(void) p2p_vector_set(&facts->applied, &e->self, p2p_reserve_kept_seq(&facts->reserve));
+}
+
 bool
-p2p_elector_owes_voids(const P2pElector *e)
+p2p_elector_owes_voids(const P2pElector *e, const P2pConfiguration *config)
 {
 	/* an entry that the configuration has forgotten is before its end */
-	return e->record.rewound_seq == e->facts.led_seq &&
-		   e->facts.led_seq > p2p_vector_get(&e->record.config.ends, &e->self) &&
-		   !p2p_voids_have(&e->record.config.voids, e->facts.led_tenure, e->facts.led_seq);
+	return (e->record.rewound_seq == e->facts.led_seq ||
+			p2p_reserve_is_open(&e->facts.reserve, &e->record)) &&
+		   e->facts.led_seq > p2p_vector_get(&config->ends, &e->self) &&
+		   !p2p_voids_have(&config->voids, e->facts.led_tenure, e->facts.led_seq);
 }
 
 P2pFate
 p2p_elector_fate(const P2pElector *e)
 {
+	const P2pReserve *reserve = &e->facts.reserve;
+
 	if (e->facts.led_seq <= e->record.rewound_seq)
 		return P2P_FATE_CHOSEN;
-	return p2p_fate(&e->record, &e->self, e->facts.led_seq, e->facts.led_tenure);
+	if (!p2p_reserve_is_open(reserve, &e->record))
+		return p2p_fate(&e->record, &e->self, e->facts.led_seq, e->facts.led_tenure);
+	if (p2p_reserve_limit(reserve, &e->record, &e->self) != UINT64_MAX)
+		return P2P_FATE_OPEN;
+	return p2p_vector_get(&e->record.chosen, &e->self) == p2p_reserve_kept_seq(reserve)
+			   ? P2P_FATE_CHOSEN
+			   : P2P_FATE_VOID;
 }
 
 bool
@@ -75,10 +97,51 @@ p2p_elector_is_established(const P2pElector *e)
 }
 
 bool
+p2p_elector_has_cut_reserve(const P2pElector *e)
+{
+	return p2p_vector_get(&e->record.config.cuts, &e->self) >= e->facts.reserve.last_seq;
+}
+
+/*
+ * After a crash, the leader needs an entry in the list of voids to lead again. That list does not
+ * shrink while a member is off, and its last quarter is kept for commits that are really void.
+ */
+bool
+p2p_elector_may_send_early(const P2pElector *e)
+{
+	const P2pConfiguration *config = &e->record.config;
+
+	return p2p_election_leads(e->state) && config->voters.count > 1 &&
+		   config->voids.count < P2P_MAX_VOIDS - P2P_MAX_VOIDS / 4;
+}
+
+bool
+p2p_elector_is_outrun(const P2pElector *e)
+{
+	bool is_outrun = false;
+
+	for (uint32_t i = 0; i < e->npeers && e->leads; i++)
+		is_outrun |= e->peers[i].length > p2p_vector_get(&e->reach, &e->self);
+	return is_outrun;
+}
+
+bool
 p2p_elector_must_yield(const P2pElector *e)
 {
 	return e->order == P2P_ORDER_OFF ||
 		   (e->order == P2P_ORDER_LEADER && !p2p_origin_equal(&e->ordered, &e->self));
+}
+
+/* Return whether this node would propose the cut at which a crash has ended its WAL. */
+static bool
+cuts_before_reserve(const P2pElector *e)
+{
+	const P2pConfiguration *config = &e->record.config;
+	uint64_t kept_seq = p2p_reserve_kept_seq(&e->facts.reserve);
+
+	return p2p_vector_get(&e->record.chosen, &e->self) <= kept_seq &&
+		   (config->tenure == e->facts.reserve.tenure ||
+			p2p_vector_get(&config->ends, &e->self) == kept_seq);
 }
 
 /*
@@ -88,16 +151,18 @@ static bool
 keeps_own_commits(const P2pElector *e)
 {
 	const P2pConfiguration *config = &e->record.config;
+	bool has_reserve = p2p_reserve_is_open(&e->facts.reserve, &e->record);
 
-	if (e->state == P2P_ELECTION_ENDING || e->state == P2P_ELECTION_VOID)
+	if (e->state == P2P_ELECTION_ENDING || e->state == P2P_ELECTION_VOID ||
+		(has_reserve && !cuts_before_reserve(e)))
 		return false;
 	/* it can enter void transactions only in a list that is current, and has room */
-	if (p2p_elector_owes_voids(e))
+	if (p2p_elector_owes_voids(e, config))
 		return config->term >= e->record.chosen_term &&
 			   (config->voids.count < P2P_MAX_VOIDS ||
 				p2p_vector_covers(&e->facts.stable, &config->cuts));
 	return e->facts.led_tenure == config->tenure || e->facts.led_seq <= e->record.rewound_seq ||
-		   e->facts.led_seq <= p2p_vector_get(&config->ends, &e->self);
+		   e->facts.led_seq <= p2p_vector_get(&config->ends, &e->self) || has_reserve;
 }
 
 static P2pTermPeer

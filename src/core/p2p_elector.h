@@ -5,7 +5,7 @@
 #ifndef P2P_ELECTOR_H
 #define P2P_ELECTOR_H
 
-#include "p2p_vote_message.h"
+#include "p2p_reserve.h"
 
 /* What the caller knows about its node. It updates this before each call of p2p_terms.h. */
 typedef struct P2pTermFacts
@@ -18,6 +18,7 @@ typedef struct P2pTermFacts
 	P2pVector stable;     /* applied by all members */
 	uint64_t led_seq;     /* the last own transaction that names a tenure */
 	uint64_t led_tenure;  /* that tenure */
+	P2pReserve reserve;   /* see p2p_elector_facts_limit() */
 	P2pObstacle obstacle; /* except P2P_OBSTACLE_COMMITS */
 	bool is_evicting;     /* transactions of an evicted member can still arrive */
 	bool hears_leader;    /* it can pull from the leader of its configuration */
@@ -109,8 +110,13 @@ typedef enum P2pFate
 /* Return the fate of a transaction whose batch names `tenure`, or 0, as far as a record tells. */
 P2pFate p2p_fate(const P2pTermRecord *record, const P2pOrigin *origin, uint64_t seq,
 				 uint64_t tenure);
-/* Return whether this node has void transactions that its configuration does not list yet. */
-bool p2p_elector_owes_voids(const P2pElector *e);
+/*
+ * Leave the placeholders of a reserve out of the facts, as long as they may be in the place of
+ * chosen transactions. The caller must do this after each update of the facts.
+ */
+void p2p_elector_facts_limit(P2pElector *e);
+/* Return whether this node has void transactions that a configuration does not list. */
+bool p2p_elector_owes_voids(const P2pElector *e, const P2pConfiguration *config);
 /* Return the fate of the last transaction of this node as leader that is still in its tables. */
 P2pFate p2p_elector_fate(const P2pElector *e);
 
@@ -127,6 +133,12 @@ bool p2p_voters_have(const P2pVoters *voters, const P2pOrigin *member);
 int64_t p2p_elector_lease_us(const P2pElector *e);
 /* Return whether this node leads with a chosen configuration and a valid lease. */
 bool p2p_elector_is_established(const P2pElector *e);
+/* Return whether the cuts of the configuration include this node's reserve, if it has one. */
+bool p2p_elector_has_cut_reserve(const P2pElector *e);
+/* Return whether this node leads, and may send batches before it has flushed them. */
+bool p2p_elector_may_send_early(const P2pElector *e);
+/* Return whether a member has voted for more than this leader has flushed. */
+bool p2p_elector_is_outrun(const P2pElector *e);
 /* Return whether this leader has an order to give up its tenure, which can be its own. */
 bool p2p_elector_must_yield(const P2pElector *e);
 

@@ -104,7 +104,13 @@ p2p_logrec_check(const void *bytes, size_t length)
 	return (p2p_get_u32(&r) == crc) ? P2P_OK : P2P_CORRUPT;
 }
 
-/* Write the payload of a POSITION record. */
+static bool
+has_early_fields(const P2pPosition *position)
+{
+	return position->early_tenure != 0 || position->reserve_seq != 0;
+}
+
+/* Write the payload of a POSITION record. Zeros at its end are left out. */
 void
 p2p_put_position(P2pWriter *w, const P2pPosition *position)
 {
@@ -117,8 +123,12 @@ p2p_put_position(P2pWriter *w, const P2pPosition *position)
 	p2p_put_varint(w, position->led_seq);
 	p2p_put_varint(w, position->led_tenure);
 	p2p_put_u64(w, position->salt);
-	if (position->hold != 0)
+	if (position->hold != 0 || has_early_fields(position))
 		p2p_put_varint(w, position->hold);
+	if (!has_early_fields(position))
+		return;
+	p2p_put_varint(w, position->early_tenure);
+	p2p_put_varint(w, position->reserve_seq);
 }
 
 /* Read the whole payload of a POSITION record. Returns P2P_OK or P2P_CORRUPT. */
@@ -126,6 +136,7 @@ P2pStatus
 p2p_get_position(const void *bytes, size_t length, P2pPosition *position)
 {
 	P2pReader r;
+	bool is_padded = false;
 
 	p2p_reader_init(&r, bytes, length);
 	position->lsn = p2p_get_u64(&r);
@@ -137,8 +148,17 @@ p2p_get_position(const void *bytes, size_t length, P2pPosition *position)
 	position->led_seq = p2p_get_varint(&r);
 	position->led_tenure = p2p_get_varint(&r);
 	position->salt = p2p_get_u64(&r);
-	position->hold = 0;
-	if (p2p_reader_left(&r) > 0 && (position->hold = p2p_get_varint(&r)) == 0)
-		return P2P_CORRUPT;
-	return (r.bad || p2p_reader_left(&r) > 0) ? P2P_CORRUPT : P2P_OK;
+	position->hold = position->early_tenure = position->reserve_seq = 0;
+	if (p2p_reader_left(&r) > 0)
+	{
+		position->hold = p2p_get_varint(&r);
+		is_padded = position->hold == 0;
+	}
+	if (p2p_reader_left(&r) > 0)
+	{
+		position->early_tenure = p2p_get_varint(&r);
+		position->reserve_seq = p2p_get_varint(&r);
+		is_padded = !has_early_fields(position);
+	}
+	return (r.bad || is_padded || p2p_reader_left(&r) > 0) ? P2P_CORRUPT : P2P_OK;
 }

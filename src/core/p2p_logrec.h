@@ -76,10 +76,12 @@ typedef struct P2pPosition
 	uint64_t led_tenure;
 	uint64_t salt; /* random, and the same in the whole log; set by the writer of the log */
 	uint64_t hold; /* P2pHold.seq for the batches that follow */
+	uint64_t early_tenure; /* the batches that follow may be early, in this tenure; or 0 */
+	uint64_t reserve_seq;  /* P2pReserve.last_seq, or 0 */
 } P2pPosition;
 
 /* Maximum size in bytes of an encoded P2pPosition. */
-#define P2P_POSITION_MAX_SIZE (71 + P2P_VECTOR_MAX_SIZE)
+#define P2P_POSITION_MAX_SIZE (91 + P2P_VECTOR_MAX_SIZE)
 void p2p_put_position(P2pWriter *w, const P2pPosition *position);
 P2pStatus p2p_get_position(const void *bytes, size_t length, P2pPosition *position);
 

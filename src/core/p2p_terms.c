@@ -20,6 +20,9 @@
  * terms. A transaction beyond the cut of a chosen configuration is void. It stays in the logs, and
  * all nodes pass over it (p2p_voids.c). Its origin rewinds its tables, and votes meanwhile.
  *
+ * A leader sends batches before it has flushed them, and chooses none that it has not flushed. So
+ * after a crash it has all that was chosen in its term, even if others have more (p2p_reserve.c).
+ *
  * A leader begins a new term to change the voters or the mode, or to overtake a failed candidate.
  * Its clients do not notice that. All these terms form a tenure, and its batches name the tenure.
  *
@@ -86,21 +89,27 @@ has_more(const P2pTermPeer *a, const P2pTermPeer *b)
 	return a->term != b->term ? a->term > b->term : a->length > b->length;
 }
 
-static uint64_t
-would_support(const P2pElector *e, const P2pTermPeer *peer)
+/* Return whether a member can have a chosen transaction that this node lacks. */
+static bool
+has_more_chosen(const P2pElector *e, const P2pTermPeer *peer)
 {
 	P2pTermPeer me = own(e);
 
-	return p2p_peer_is_fresh(e, peer) && !peer->is_bound && !has_more(peer, &me);
+	return has_more(peer, &me) &&
+		   !(peer->term == me.term && p2p_origin_equal(&e->record.config.leader, &e->self));
+}
+
+static uint64_t
+would_support(const P2pElector *e, const P2pTermPeer *peer)
+{
+	return p2p_peer_is_fresh(e, peer) && !peer->is_bound && !has_more_chosen(e, peer);
 }
 
 static uint64_t
 supports(const P2pElector *e, const P2pTermPeer *peer)
 {
-	P2pTermPeer me = own(e);
-
-	return p2p_origin_equal(&peer->promised_to, &e->self) && peer->promised == me.promised &&
-		   !has_more(peer, &me);
+	return p2p_origin_equal(&peer->promised_to, &e->self) && peer->promised == e->record.promised &&
+		   !has_more_chosen(e, peer);
 }
 
 /* Return 0 if a member has not voted for the configuration, and else 1 + its length. */
@@ -226,6 +235,8 @@ needs_new_term(const P2pElector *e)
 		return false;
 	voters_choose(e, &voters);
 	return mode_choose(e) != e->record.config.mode ||
+		   (!p2p_elector_has_cut_reserve(e) &&
+			p2p_vector_get(&e->reach, &e->self) >= e->facts.reserve.last_seq) ||
 		   !p2p_vector_equal(&voters, &e->record.config.voters);
 }
 
@@ -234,9 +245,12 @@ votes_count(P2pElector *e)
 {
 	P2pTermRecord *record = &e->record;
 	uint64_t votes = p2p_quorum_reach(e, vote_of);
+	uint64_t flushed = own(e).length;
 
 	if (votes == 0)
 		return;
+	if (votes > 1 + flushed)
+		votes = 1 + flushed;
 	(void) p2p_vector_raise(&record->chosen, &e->self, votes - 1);
 	if (p2p_record_is_chosen(record))
 		return;
@@ -420,8 +434,8 @@ past_describe(const P2pElector *e, P2pConfiguration *next)
 		p2p_voids_forget(&next->voids);
 	if (record->config.tenure >= record->chosen_tenure)
 		(void) p2p_vector_raise(&next->ends, last, p2p_vector_get(&e->reach, last));
-	if (p2p_elector_owes_voids(e))
-		p2p_voids_add(&next->voids, e->facts.led_tenure, p2p_vector_get(&record->chosen, &e->self));
+	if (p2p_elector_owes_voids(e, next))
+		p2p_voids_add(&next->voids, e->facts.led_tenure, p2p_vector_get(&next->ends, &e->self));
 	next->cuts = e->reach;
 }
 
@@ -451,7 +465,8 @@ propose(P2pElector *e)
 
 /*
  * Return how many time slices this node leaves to others: to a successor, and to those that are
- * ahead.
+ * ahead. A crashed leader leaves a whole lease to a member that has more of its log. That is safer
+ * if its disk has lost more than it should.
  */
 static int64_t
 slices_to_wait(const P2pElector *e)
@@ -469,6 +484,8 @@ slices_to_wait(const P2pElector *e)
 							? peer->applied > me.applied
 							: p2p_origin_compare(&peer->origin, &e->self) > 0;
 
+		if (p2p_peer_is_fresh(e, peer) && has_more(peer, &me) && !has_more_chosen(e, peer))
+			slices += SLICE_PARTS;
 		slices += p2p_peer_is_fresh(e, peer) && peer->obstacle == P2P_CAN_LEAD &&
 				  p2p_peer_rank(peer) == p2p_peer_rank(&me) &&
 				  (has_more(peer, &me) || (is_ahead && !has_more(&me, peer)));

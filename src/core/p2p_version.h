@@ -59,6 +59,8 @@
 #define P2P_PROTOCOL_FEED_REPORTS 3
 /* From this version on, a counter and by_column allow another key than the primary key. */
 #define P2P_PROTOCOL_SECOND_KEYS 3
+/* From this version on, a leader sends batches before it has flushed them (p2p_reserve.c). */
+#define P2P_PROTOCOL_EARLY_BATCHES 3
 
 /* The range of protocol versions that a node speaks. */
 typedef struct P2pVersions

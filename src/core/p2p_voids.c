@@ -36,6 +36,7 @@ p2p_voids_add(P2pVoids *voids, uint64_t tenure, uint64_t cut)
 void
 p2p_voids_forget(P2pVoids *voids)
 {
+	static_assert(P2P_MAX_VOIDS / 2 > 0, "the newest entry stays");
 	while (voids->count > P2P_MAX_VOIDS / 2)
 	{
 		if (voids->entries[0].tenure > voids->forgotten)

@@ -30,7 +30,10 @@ typedef struct P2pVoids
 bool p2p_voids_have(const P2pVoids *voids, uint64_t tenure, uint64_t seq);
 /* Add a tenure. There must be room. */
 void p2p_voids_add(P2pVoids *voids, uint64_t tenure, uint64_t cut);
-/* Drop the oldest entries until half of the room is free. All members must have passed them. */
+/*
+ * Drop the oldest entries until half of the room is free. All members must have passed them. The
+ * newest entry must stay: the cuts of its configuration can end before a reserve (p2p_reserve.c).
+ */
 void p2p_voids_forget(P2pVoids *voids);
 
 /* Encode a list: all its numbers, as varints. */

@@ -263,7 +263,7 @@ rp_shmem_startup(void)
 	Subjects *subjects;
 
 	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
-	shared = ShmemInitStruct("replp2p", rp_shmem_size(), &found);
+	shared = ShmemInitStruct(RP_SHMEM_NAME, rp_shmem_size(), &found);
 	subjects = ShmemInitStruct("replp2p subjects", subjects_size(), &found);
 	rp_shmem_attach(shared, !found, node_reset);
 	if (!found)

@@ -24,7 +24,7 @@ sub _compile
 	open(my $file, '>', $name) or die "$name: $!\n";
 	print $file $text;
 	close($file);
-	system($COMPILER, qw(-std=gnu23 -O2 -w -DNDEBUG -DP2P_MAX_VOIDS=1 -DP2P_LOCK_BUCKETS=2), "-DP2P_MAX_MEMBERS=$members", '-c', $name) == 0 or die "$name does not compile\n" if $name =~ /\.c$/;
+	system($COMPILER, qw(-std=gnu23 -O2 -w -DNDEBUG -DP2P_MAX_VOIDS=4 -DP2P_RESERVE_SEQS=3 -DP2P_LOCK_BUCKETS=2), "-DP2P_MAX_MEMBERS=$members", '-c', $name) == 0 or die "$name does not compile\n" if $name =~ /\.c$/;
 }
 
 sub run

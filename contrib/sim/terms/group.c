@@ -5,6 +5,7 @@
  *	  - Of two transactions of leaders that clients have seen, one has seen the other.
  *	  - Such a transaction has seen all earlier writes of the time without a leader.
  *	  - No client sees a transaction that any node passes over, or that its origin undoes.
+ *	  - No seq gets a second transaction, and no node applies a placeholder that is chosen.
  *	  - If no clock jumps, a leader with a lease has all that any client has seen.
  */
 #include "group.h"
@@ -104,6 +105,8 @@ tail_report(Group *g, Node *node)
 	const P2pConfiguration *config = &node->e.record.config;
 	int leader = config->leader.id.bytes[0];
 
+	if (node == &g->nodes[leader])
+		return;
 	for (int seq = node->stored[leader]; seq > 0 && config->tenure != 0; seq--)
 	{
 		const Transaction *t = &g->nodes[leader].log[seq];
@@ -161,6 +164,7 @@ node_enter(Group *g, int i)
 	while (facts->led_seq > 0 && node->log[facts->led_seq].tenure == 0)
 		facts->led_seq--;
 	facts->led_tenure = node->log[facts->led_seq].tenure;
+	facts->reserve = node->reserve;
 	facts->priority = node->priority;
 	facts->probation_us = INT64_C(1000) * PROBATION_LEASES * LEASE_MS;
 	facts->obstacle = node->priority == 0 ? P2P_OBSTACLE_PRIORITY : node->trouble;
@@ -172,8 +176,16 @@ node_enter(Group *g, int i)
 		facts->obstacle = P2P_OBSTACLE_SPOKE;
 	facts->hears_leader = true;
 	facts->lease_ms = LEASE_MS;
+	p2p_elector_facts_limit(&node->e);
 	tail_report(g, node);
 	return &node->e;
+}
+
+/* Return how much of its own log a node may serve as far as a reserve is concerned. */
+static uint64_t
+own_limit(const Node *node)
+{
+	return p2p_reserve_limit(&node->reserve, &node->e.record, &node->e.self);
 }
 
 void
@@ -184,6 +196,10 @@ node_leave(Group *g, int i)
 	if (node->e.is_dirty)
 		node->disk = node->e.record;
 	node->e.is_dirty = false;
+	if (p2p_vector_get(&node->disk.config.cuts, &node->e.self) > own_limit(node))
+		g->wrong = "a node has voted for a cut that it lacks";
+	if (node->unflushed == 0 && !p2p_election_leads(node->e.state))
+		node->early_tenure = 0;
 	while (node->visible < node->stored[i] &&
 		   fate_at(g, i, i, node->visible + 1) == P2P_FATE_CHOSEN)
 		show(g, i, ++node->visible);
@@ -198,11 +214,72 @@ node_leave(Group *g, int i)
 	}
 }
 
+/* Append a transaction to the own log, without a flush. Its deps include itself. */
+static Transaction *
+append(Group *g, int i, uint64_t tenure)
+{
+	Node *node = &g->nodes[i];
+	uint8_t seq = node->stored[i] + ++node->unflushed;
+	Transaction *t = &node->log[seq];
+
+	if (t->is_sent)
+		g->wrong = "a seq has got a second transaction";
+	*t = (Transaction) {.tenure = tenure};
+	memcpy(t->deps, node->applied, sizeof(Seqs));
+	t->deps[i] = seq;
+	memcpy(t->free_writes, g->free_writes, sizeof(Seqs));
+	return t;
+}
+
+bool
+node_flush(Group *g, int i)
+{
+	Node *node = &g->nodes[i];
+
+	if (node->unflushed == 0)
+		return false;
+	node->unflushed--;
+	node->applied[i] = ++node->stored[i];
+	return true;
+}
+
+static void
+flush_all(Group *g, int i)
+{
+	while (node_flush(g, i))
+		;
+}
+
+/* Put placeholders at the end of the own log. Node.log keeps the early batches that others have. */
+static void
+reserve_make(Group *g, int i)
+{
+	Node *node = &g->nodes[i];
+
+	for (int n = 0; n < P2P_RESERVE_SEQS; n++)
+	{
+		uint8_t seq = node->stored[i] + 1;
+
+		if (node->log[seq].is_sent)
+			node->unflushed++;
+		else
+			(void) append(g, i, node->early_tenure);
+		(void) node_flush(g, i);
+		node->placeholders[i] |= 1u << seq;
+		node->undone |= 1u << seq;
+	}
+	node->reserve = (P2pReserve) {node->stored[i], node->early_tenure};
+	node->early_tenure = 0;
+}
+
 void
 node_crash(Group *g, int i)
 {
 	Node *node = &g->nodes[i];
 
+	node->unflushed = 0;
+	if (node->early_tenure != 0)
+		reserve_make(g, i);
 	memset(&node->e, 0, sizeof(node->e));
 	node->e.self = origin_of(i);
 	node->e.record = node->disk;
@@ -226,6 +303,16 @@ group_init(Group *g, int n)
 	}
 }
 
+/* Return whether clients can use a node. The end of its log is kept for admissions and a reserve. */
+static bool
+has_room(const Group *g, int i)
+{
+	const Node *node = &g->nodes[i];
+
+	return node->stored[i] + node->unflushed < LOG_SIZE - NODES - P2P_RESERVE_SEQS &&
+		   node->sponsor == 0;
+}
+
 void
 node_work(Group *g, int i)
 {
@@ -234,21 +321,54 @@ node_work(Group *g, int i)
 
 	if (e->state == P2P_ELECTION_ENDING)
 		node->visible = node->stored[i];
-	if (!node->is_writing && e->state != P2P_ELECTION_VOID)
+	if (!node->is_writing && node->unflushed == 0 && e->state != P2P_ELECTION_VOID)
 		p2p_election_state_done(e, e->state_changes);
 	p2p_terms_step(e);
+	if (p2p_elector_may_send_early(e) && node->unflushed == 0 && g->sends_early && has_room(g, i))
+		node->early_tenure = e->record.config.tenure;
 	if (e->state == P2P_ELECTION_PREPARING && e->facts.obstacle != P2P_CAN_LEAD)
 		g->wrong = "a node with an obstacle is about to lead";
 	node_leave(g, i);
 }
 
+/* Return the last transaction of an origin that a node gives to others. */
+static uint64_t
+served_seq(const Group *g, int i, int origin)
+{
+	const Node *node = &g->nodes[i];
+	uint64_t seq = node->stored[origin] + (origin == i ? node->unflushed : 0u);
+
+	return origin == i && own_limit(node) < seq ? own_limit(node) : seq;
+}
+
+static bool
+regain(Group *g, int i, int from)
+{
+	Node *node = &g->nodes[i];
+	uint64_t seq = own_limit(node);
+
+	if (g->nodes[from].stored[i] <= seq || (g->nodes[from].placeholders[i] >> ++seq & 1) != 0)
+		return false;
+	node->placeholders[i] &= ~(1u << seq);
+	node->reserve.regained_seq = seq;
+	return true;
+}
+
 bool
 node_pull(Group *g, int i, int from, int origin)
 {
-	if (g->nodes[from].is_gone || !are_linked(g, i, from) ||
-		g->nodes[from].stored[origin] <= g->nodes[i].stored[origin])
+	Node *node = &g->nodes[i];
+	uint32_t placeholder;
+
+	if (g->nodes[from].is_gone || !are_linked(g, i, from) || from == i)
 		return false;
-	g->nodes[i].stored[origin]++;
+	if (origin == i)
+		return regain(g, i, from);
+	if (served_seq(g, from, origin) <= node->stored[origin])
+		return false;
+	placeholder = g->nodes[from].placeholders[origin] & 1u << ++node->stored[origin];
+	node->placeholders[origin] |= placeholder;
+	g->nodes[origin].log[node->stored[origin]].is_sent |= placeholder == 0;
 	return true;
 }
 
@@ -272,6 +392,8 @@ node_apply(Group *g, int i)
 			}
 			if (fate_at(g, i, o, seq) == P2P_FATE_VOID)
 				pass_over(g, o, seq);
+			else if (node->placeholders[o] >> seq & 1)
+				g->wrong = "a node has a placeholder for a chosen transaction";
 			else
 				show(g, o, seq);
 			node->members |= t->admits != 0 ? 1u << t->admits : 0;
@@ -279,25 +401,14 @@ node_apply(Group *g, int i)
 	}
 }
 
-/* Append a transaction to the own log. Its deps include itself. */
+/* Append a transaction to the own log, and flush it. */
 static Transaction *
 commit(Group *g, int i, uint64_t tenure)
 {
-	Node *node = &g->nodes[i];
-	Transaction *t = &node->log[++node->stored[i]];
+	Transaction *t = append(g, i, tenure);
 
-	node->applied[i]++;
-	t->tenure = tenure;
-	memcpy(t->deps, node->applied, sizeof(Seqs));
-	memcpy(t->free_writes, g->free_writes, sizeof(Seqs));
+	flush_all(g, i);
 	return t;
-}
-
-/* Return whether clients can use a node. The end of its log is kept for admissions. */
-static bool
-has_room(const Group *g, int i)
-{
-	return g->nodes[i].stored[i] < LOG_SIZE - NODES && g->nodes[i].sponsor == 0;
 }
 
 void
@@ -315,6 +426,9 @@ node_join(Group *g, int sponsor)
 	node->sponsor = 1 + sponsor;
 	memcpy(node->stored, from->applied, sizeof(Seqs));
 	memcpy(node->applied, from->applied, sizeof(Seqs));
+	memcpy(node->placeholders, from->placeholders, sizeof(node->placeholders));
+	for (int o = 0; o < NODES; o++)
+		node->placeholders[o] &= (2u << node->stored[o]) - 1;
 	node_crash(g, g->n++);
 }
 
@@ -330,10 +444,16 @@ node_rewind(Group *g, int i, int donor)
 		return;
 	for (uint8_t seq = 1; seq <= node->stored[i]; seq++)
 	{
-		if (fate_at(g, i, i, seq) != P2P_FATE_VOID)
-			continue;
-		pass_over(g, i, seq);
-		node->undone |= 1u << seq;
+		if (fate_at(g, i, i, seq) == P2P_FATE_VOID)
+		{
+			pass_over(g, i, seq);
+			node->undone |= 1u << seq;
+		}
+		else if (seq > p2p_reserve_kept_seq(&node->reserve) && seq <= node->reserve.regained_seq)
+		{
+			node->undone &= ~(1u << seq);
+			g->regained++;
+		}
 	}
 	memcpy(node->applied, from->applied, sizeof(Seqs));
 	node->members |= from->members;
@@ -438,6 +558,8 @@ client_read(Group *g, int i)
 	{
 		if ((node->undone >> seq & 1) == 0)
 			show(g, i, seq);
+		else if (node->log[seq].is_shown)
+			g->wrong = "a node serves tables that lack a transaction of its own";
 	}
 	if (!g->trusts_clocks || !has_lease(g, node))
 		return;
@@ -453,11 +575,21 @@ client_read(Group *g, int i)
 void
 client_write(Group *g, int i)
 {
+	client_write_early(g, i);
+	flush_all(g, i);
+}
+
+void
+client_write_early(Group *g, int i)
+{
 	Node *node = &g->nodes[i];
 
 	if (node->is_writing)
 	{
-		(void) commit(g, i, node->writing);
+		(void) append(g, i, node->writing);
+		if (node->writing == 0 || node->writing != node->early_tenure ||
+			!p2p_reserve_covers(node->stored[i], node->stored[i] + node->unflushed))
+			flush_all(g, i);
 		if (node->writing == 0)
 			g->free_writes[i] = node->stored[i];
 		node->is_writing = false;
@@ -483,6 +615,7 @@ group_round(Group *g)
 			continue;
 		if (g->nodes[i].is_writing)
 			client_write(g, i);
+		flush_all(g, i);
 		for (int other = 0; other < g->n; other++)
 		{
 			for (int o = 0; o < g->n; o++)

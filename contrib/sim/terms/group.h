@@ -9,7 +9,7 @@
 #include "p2p_terms.h"
 
 #define NODES P2P_MAX_MEMBERS /* with the former members */
-#define LOG_SIZE 24
+#define LOG_SIZE 31
 #define LEASE_MS 3000
 #define PROBATION_LEASES 2
 
@@ -23,6 +23,7 @@ typedef struct Transaction
 	uint8_t admits;   /* a node, or 0 */
 	bool is_shown;    /* a client has seen it */
 	bool is_passed;   /* a node has passed over it, or undone it */
+	bool is_sent;     /* another node has stored it, and not its placeholder */
 } Transaction;
 
 typedef struct Node
@@ -41,6 +42,10 @@ typedef struct Node
 	int64_t clock_us; /* by so much, its clock has jumped */
 	Seqs stored;
 	Seqs applied;
+	uint32_t placeholders[NODES]; /* the stored seqs of each origin that are such, one bit each */
+	uint8_t unflushed;            /* the own transactions after stored[self], which a crash loses */
+	uint64_t early_tenure;        /* as in the last position of its log */
+	P2pReserve reserve;
 	uint8_t visible;  /* the later own transactions wait for a majority */
 	uint32_t undone;  /* the own transactions that its tables lack, one bit each */
 	bool is_writing;  /* a client was allowed to write, and has not committed yet */
@@ -52,6 +57,8 @@ typedef struct Group
 {
 	int64_t now_us;
 	bool trusts_clocks;
+	bool sends_early;
+	uint32_t regained; /* transactions that a leader has lost, and got back into its tables */
 	int n;
 	Seqs shown;       /* of each origin, the last transaction of a tenure that a client has seen */
 	Seqs free_writes; /* and the last one that it has committed without a leader */
@@ -83,8 +90,11 @@ void node_leave(Group *g, int i);
 
 /* Let a node act on the time, and do the task of its election state. */
 void node_work(Group *g, int i);
+/* Let a node lose its memory, and what it has not flushed. */
 void node_crash(Group *g, int i);
-/* Store the next transaction of an origin. Returns false if `from` lacks it. */
+/* Flush the first own transaction that is not flushed. Returns false if there is none. */
+bool node_flush(Group *g, int i);
+/* Store the next transaction of an origin, or regain an own one. False if `from` lacks it. */
 bool node_pull(Group *g, int i, int from, int origin);
 void node_apply(Group *g, int i);
 /* Add a node with the tables of a sponsor. */
@@ -101,8 +111,10 @@ bool message_deliver(Group *g, Message *m);
 void messages_exchange(Group *g, int from, int to);
 
 void client_read(Group *g, int i);
-/* Begin a write, or commit the one that has begun. */
+/* Begin a write, or commit and flush the one that has begun. */
 void client_write(Group *g, int i);
+/* The same, but a leader does not flush if it may send the transaction early. */
+void client_write_early(Group *g, int i);
 /* Write a table that is writable anywhere. */
 void client_write_anywhere(Group *g, int i);
 

@@ -21,13 +21,15 @@ typedef enum Event
 	EXCHANGE,
 	REQUEST,
 	PULL,
+	REGAIN,
 	STAND,
 	WRITE,
+	FLUSH,
 	CRASH,
 	EVENTS
 } Event;
 
-static const char *const names[] = {"exchange", "request", "pull", "stand", "write", "crash"};
+static const char *const names[] = {"exchange", "request", "pull", "regain", "stand", "write", "flush", "crash"};
 
 typedef struct State
 {
@@ -58,15 +60,19 @@ happen(State *s, Event event, int i, int other)
 			return true;
 		case PULL:
 			return node_pull(g, i, other, other);
+		case REGAIN:
+			return node_pull(g, i, other, i);
 		case STAND:
 			p2p_terms_resign(node_enter(g, i));
 			node_work(g, i);
 			p2p_terms_stand(node_enter(g, i));
 			return s->stands++ < MAX_STANDS;
 		case WRITE:
-			client_write(g, i);
-			client_write(g, i);
+			client_write_early(g, i);
+			client_write_early(g, i);
 			return g->nodes[i].e.state == P2P_ELECTION_LEADING && s->writes++ < MAX_WRITES;
+		case FLUSH:
+			return node_flush(g, i);
 		case CRASH:
 			node_crash(g, i);
 			return s->crashes++ < MAX_CRASHES;
@@ -127,6 +133,7 @@ all_right(void)
 	P2pOrigin leader = origin_of(0);
 
 	group_init(g, NODES);
+	g->sends_early = true;
 	p2p_terms_order(node_enter(g, 0), P2P_ORDER_LEADER, &leader);
 	while (g->nodes[0].e.state != P2P_ELECTION_LEADING)
 		group_round(g);

@@ -2,7 +2,8 @@
  * seeds.c
  *	  Random histories of a group with a leader: terms FIRST LAST runs these seeds.
  *
- * Nodes crash, hang, join and are evicted. Links are cut in one direction, and messages are late,
+ * Nodes crash, alone or all at once, and lose what they have not flushed. They hang, join and are
+ * evicted. Links are cut in one direction, and messages are late,
  * lost and doubled. In some seeds, clocks jump. An operator moves the leader, and switches the
  * mode. In some seeds, any node becomes a spoke or stops being one at any time, and the others
  * learn that late. At the end a minority dies. The others must then accept writes, and have all
@@ -119,6 +120,13 @@ node_kill(int victim)
 }
 
 static void
+power_cut(void)
+{
+	for (int i = 0; i < g->n; i++)
+		node_crash(g, i);
+}
+
+static void
 node_act(int i)
 {
 	Message m;
@@ -135,9 +143,13 @@ node_act(int i)
 	}
 	if (one_in(2))
 		node_apply(g, i);
+	while (one_in(2) && node_flush(g, i))
+		;
 	node_work(g, i);
-	if (one_in(g->nodes[i].e.asks || g->nodes[i].e.gives_up_us != 0 ? 8 : 80))
+	if (one_in(g->nodes[i].e.asks || g->nodes[i].e.gives_up_us != 0 || g->nodes[i].unflushed > 0 ? 8 : 80))
 		node_crash(g, i);
+	if (g->nodes[i].unflushed > 0 && one_in(16))
+		power_cut();
 	if (one_in(8))
 		g->nodes[i].members &= ~nodes_gone();
 	if (has_spokes && one_in(8))
@@ -151,7 +163,9 @@ static void
 clients_act(int i)
 {
 	if (one_in(g->nodes[i].e.state == P2P_ELECTION_FREE ? 10 : 4))
-		client_write(g, i);
+		client_write_early(g, i);
+	while (g->nodes[i].unflushed > 0 && one_in(2))
+		client_write_early(g, i);
 	if (one_in(40))
 		client_write_anywhere(g, i);
 	client_read(g, i);
@@ -327,6 +341,7 @@ seed_run(uint64_t seed)
 	dice = (Random) {seed};
 	group_init(g, one_in(3) ? 5 : 3);
 	g->trusts_clocks = one_in(2);
+	g->sends_early = !one_in(4);
 	g->nodes[1].is_relay = one_in(4);
 	for (int place = 0; place < HELD; place++)
 		is_held[place] = false;
@@ -373,6 +388,7 @@ main(int argc, char **argv)
 {
 	unsigned long terms = 0;
 	unsigned long voids = 0;
+	unsigned long regained = 0;
 
 	if (argc != 3)
 		return 2;
@@ -388,9 +404,11 @@ main(int argc, char **argv)
 		}
 		terms += g->nodes[g->n - 1].e.record.promised;
 		for (int i = 0; i < g->n; i++)
-			voids += g->nodes[i].undone != 0;
+			voids += g->nodes[i].e.record.rewound_seq != 0;
+		regained += g->regained;
 	}
-	printf("ok - terms: seeds %s to %s, %lu terms, %lu leaders that have rewound\n", argv[1],
-		   argv[2], terms, voids);
+	printf("ok - terms: seeds %s to %s, %lu terms, %lu leaders with void seqs, %lu transactions "
+		   "regained\n",
+		   argv[1], argv[2], terms, voids, regained);
 	return 0;
 }

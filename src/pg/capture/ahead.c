@@ -2,39 +2,59 @@
  * ahead.c
  *	  Lets capture decode and sign a commit while its client still flushes the WAL.
  *
- * A client wakes capture just before it inserts its commit record. When capture runs, the client
- * has usually written the record to the file, and waits for the disk:
+ * A client wakes capture just before it inserts its commit record. When capture runs, the record is
+ * usually in the server's buffers, and the client waits for the disk:
  *
- *	  client	write | flush ................ |
- *	  capture		  | decode, sign | wait	   | publish
+ *	  client	insert | flush ............... |
+ *	  capture		   | decode, sign | wait   | publish
  *
- * The server does not say how far the file is written. So capture tries, and takes the first
- * invalid record as the end. It tries only on the page with the flush position. The last flush has
- * written all of that page, so the page has no records from before a crash.
+ * The server does not say which insertions are finished. So capture tries, and takes the first
+ * invalid record as the end.
  *
  * A crash can still remove what capture has read in this way, and the server then uses the same
  * LSNs and xids again. So nothing that results from it may outlast a crash, or leave this process,
  * before the flush. A batch may be written to the log, because recovery removes what follows the
- * last position. contrib/sim/commit models the order.
+ * last position. Only a leader sends it, too (early.c). contrib/sim/commit models the order.
  */
 #include "postgres.h"
 
 #include "access/rmgr.h"
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
+#include "storage/lwlock.h"
 
 #include "capture/ahead.h"
+#include "query/catalog.h"
 #include "server/compat_origins.h"
+#include "server/wal_buffers.h"
 #include "wal/wal_note.h"
 
-XLogRecPtr
-rp_ahead_limit(const RpCapture *capture, XLogRecPtr inserted)
+/* Beyond so much unflushed WAL, a large transaction runs, and a flush more does not count. */
+#define MOST_BYTES ((XLogRecPtr) 256 * 1024)
+
+void
+rp_ahead_prepare(void)
+{
+	RpArg args[] = {rp_arg_text(RP_WAL_BUFFERS_NAME), rp_arg_text(RP_SHMEM_NAME)};
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	if (rp_catalog_run("SELECT wal.off - ours.off, wal.size FROM pg_get_shmem_allocations() wal,"
+					   " pg_get_shmem_allocations() ours WHERE wal.name = $1 AND ours.name = $2",
+					   SPI_OK_SELECT, args, lengthof(args)) == 1)
+		rp_wal_buffers_attach((const char *) rp_shared + DatumGetInt64(rp_column(0, 1)),
+							  (Size) DatumGetInt64(rp_column(0, 2)));
+	rp_catalog_close(&catalog);
+}
+
+bool
+rp_ahead_is_useful(const RpCapture *capture, XLogRecPtr inserted)
 {
 	XLogRecPtr flushed = GetFlushRecPtr(NULL);
 
-	if (!capture->started || inserted <= flushed || flushed % XLOG_BLCKSZ == 0)
-		return InvalidXLogRecPtr;
-	return Min(inserted, flushed - flushed % XLOG_BLCKSZ + XLOG_BLCKSZ);
+	if (capture->early_tenure != 0)
+		return capture->has_read_start && inserted <= flushed + MOST_BYTES;
+	return capture->started && inserted > flushed && inserted <= flushed + XLOG_BLCKSZ;
 }
 
 /*
@@ -65,4 +85,22 @@ void
 rp_ahead_flush_await(const RpCapture *capture)
 {
 	XLogFlush(capture->done_lsn);
+}
+
+/*
+ * XLogFlush() could wait for two flushes. After the first of them, there are usually earlier
+ * commits to publish, and later ones to send.
+ */
+bool
+rp_ahead_next_flush_await(const RpCapture *capture)
+{
+	if (capture->commit_end_lsn <= capture->published_lsn)
+		return false;
+	if (GetFlushRecPtr(NULL) == capture->published_lsn &&
+		LWLockAcquireOrWait(WALWriteLock, LW_EXCLUSIVE))
+	{
+		LWLockRelease(WALWriteLock);
+		XLogFlush(capture->commit_end_lsn);
+	}
+	return true;
 }

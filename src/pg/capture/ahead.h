@@ -9,11 +9,10 @@
 
 #include "capture/capture.h"
 
-/*
- * Return the LSN up to which capture may try to read ahead of the flush, or Invalid. `inserted` is
- * the end of the last inserted record.
- */
-XLogRecPtr rp_ahead_limit(const RpCapture *capture, XLogRecPtr inserted);
+/* Find the server's buffers of the WAL. This needs a transaction. */
+void rp_ahead_prepare(void);
+/* Return whether capture should try to read up to `inserted`, the end of the last record. */
+bool rp_ahead_is_useful(const RpCapture *capture, XLogRecPtr inserted);
 /* Wait for the flush of the record that was just read, unless it may be processed earlier. */
 void rp_ahead_record_admit(XLogReaderState *reader);
 /*
@@ -21,5 +20,10 @@ void rp_ahead_record_admit(XLogReaderState *reader);
  * durable, or visible to another process.
  */
 void rp_ahead_flush_await(const RpCapture *capture);
+/*
+ * If a commit that capture has read is not published, wait until more WAL is flushed, and return
+ * true.
+ */
+bool rp_ahead_next_flush_await(const RpCapture *capture);
 
 #endif /* RP_CAPTURE_AHEAD_H */

@@ -17,7 +17,7 @@
 #include "utils/lsyscache.h"
 
 #include "capture/anchors.h"
-#include "capture/batch.h"
+#include "capture/publish.h"
 #include "node/progress/progress.h"
 #include "node/progress/released.h"
 #include "support/monotonic.h"

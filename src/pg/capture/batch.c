@@ -1,7 +1,6 @@
 /*
  * batch.c
- *	  Turns decoded transactions into batches, appends them to this node's change log, and
- *	  publishes them.
+ *	  Turns decoded transactions into batches, and appends them to this node's change log.
  *
  *	  changes --> body --seal--> log --write or fsync--> published
  *
@@ -10,8 +9,7 @@
  * that ended with seq 40, and this node's signature. Capture appends the batch, flushes the log,
  * and publishes seq 43. Now other nodes can pull the three transactions.
  *
- * Called by decode.c and spool.c (inside decoding callbacks) and by capture.c. RpProgress.lock is
- * taken to give stamps and to publish, and is never held across I/O.
+ * Called by decode.c and spool.c (inside decoding callbacks), by capture.c and by publish.c.
  *
  * The body collects whole transactions. Capture seals it
  *
@@ -35,27 +33,13 @@
  * one body. The first part therefore starts with the descriptions of all tables that were described
  * in the body so far, and these tables keep their numbers.
  *
- * Order of the steps in rp_capture_flush(). Each step relies on the one before it:
- *
- *	 1. Append the batches, and a position record after them.
- *	 2. Fsync the log.
- *	 3. Put the version entries of the local transactions.
- *	 4. Publish the new seq in shared memory.
- *
- * So a process that sees a seq in shared memory finds the transaction in the log, and its xids in
- * the version index. A crash between two steps loses nothing: capture continues at the last durable
- * position, and position.c puts the version entries that are missing.
- *
  * Publishing without fsync. A batch that is "repeatable" is published and served before it is
  * durable. Repeatable means: if a crash or a power failure removes the batch from the log, decoding
  * the same WAL again from the last durable position produces the same bytes. The commits in the
  * batch are flushed before it is published, and their WAL is kept, because the slot is confirmed
  * up to durable positions only. So a repeatable batch is as durable as the WAL.
  *
- * For a repeatable batch, step 1 writes no position, and step 2 only writes the file. The log is
- * fsynced later, at the latest after RP_UNSYNCED_BATCHES such batches or SYNC_DELAY_US. The next
- * batch that is not repeatable also fsyncs it, and so does the worker when it exits. Recovery
- * removes everything after the last position, and capture then produces it again.
+ * Recovery removes everything after the last position, and capture then produces it again.
  *
  * The contents of a batch, why they are the same the second time, and when they may not be ("not
  * repeatable"):
@@ -108,28 +92,19 @@
 
 #include "utils/memutils.h"
 
-#include "capture/ahead.h"
 #include "capture/batch.h"
-#include "capture/capture.h"
-#include "node/progress/acks.h"
-#include "node/progress/contacts.h"
-#include "node/progress/pollers.h"
+#include "capture/publish.h"
+#include "node/progress/leadership.h"
 #include "node/progress/progress.h"
 #include "node/subjects/stats.h"
-#include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
-#include "sync/release.h"
-#include "versions/xid_versions.h"
-#include "wal/wal_read.h"
 #include "p2p_batch.h"
 #include "p2p_stamp.h"
 
 #define BODY_START_SIZE ((size_t) 256 * 1024)
 /* A body with more memory than this frees it after it is sealed. */
 #define BODY_KEEP_SIZE ((size_t) 32 * 1024 * 1024)
-/* The log is fsynced at most this long after a batch was published without an fsync. */
-#define SYNC_DELAY_US INT64CONST(1000000)
 /* The greatest size of a BEGIN item, in bytes. */
 #define BEGIN_MAX_SIZE (1 + 10 + 8 + 8 + 8 + 10 + P2P_MAX_MEMBERS * 20)
 
@@ -145,10 +120,6 @@ static void body_append(RpBody *body, const uint8_t *bytes, size_t start, size_t
 static void batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp,
 						 const P2pVector *deps);
 static const void *body_pack(RpCapture *capture, bool plain, uint8 *compression, uint32 *length);
-static void position_append(RpCapture *capture);
-static void pending_versions_put(RpCapture *capture);
-static void publish_vectors(RpCapture *capture);
-static bool publish_self(RpCapture *capture);
 
 /* Create the body of batches, and the one for the chunks of spools. Both are empty. */
 void
@@ -188,6 +159,7 @@ rp_body_reset(RpCapture *capture, RpBody *body)
 	body->nrelations = 0;
 	body->first_seq = 0;
 	body->last_seq = 0;
+	body->is_placeholder = false;
 }
 
 /* Make room for this many more bytes in capture->out. */
@@ -363,6 +335,7 @@ rp_transaction_commit(RpCapture *capture)
 		capture->led_seq = tx->begin.seq;
 		capture->led_tenure = body->tenure;
 	}
+	capture->awaits_flush |= body->tenure != capture->early_tenure;
 	capture->stamp = tx->begin.stamp;
 	capture->last_commit_time = tx->begin.commit_time;
 	capture->captured[RP_SELF] = capture->seq;
@@ -406,7 +379,7 @@ part_end(RpCapture *capture, bool final)
 	if (!tx->partial)
 	{
 		/* a part contains no other transaction */
-		if (capture->body.first_seq != 0)
+		if (capture->body.first_seq != 0 || capture->appended)
 			body_split(capture);
 		tx->partial = true;
 	}
@@ -491,6 +464,20 @@ rp_capture_seal(RpCapture *capture)
 	rp_body_reset(capture, &capture->body);
 }
 
+void
+rp_placeholder_append(RpCapture *capture, uint64 tenure)
+{
+	Assert(!capture->commit.known && capture->body.first_seq == 0);
+	capture->commit =
+		(RpCommitRecord) {.known = true, .commit_time = capture->stamp, .tenure = tenure};
+	rp_transaction_begin(capture);
+	rp_transaction_commit(capture);
+	capture->commit.known = false;
+	capture->body.is_placeholder = true;
+	capture->repeatable = false;
+	rp_capture_seal(capture);
+}
+
 /*
  * Compress, sign and append the body as the batch of this span. The batch is durable only after the
  * next fsync.
@@ -514,6 +501,7 @@ batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp, const P2pVec
 	batch.origin = capture->identity.self;
 	batch.span = span;
 	batch.tenure = capture->body.tenure;
+	batch.is_placeholder = capture->body.is_placeholder;
 	batch.held = p2p_hold_distance(&capture->hold, span.first_seq);
 	batch.last_stamp = last_stamp;
 	batch.raw_length = (uint32) capture->body.writer.length;
@@ -531,10 +519,12 @@ batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp, const P2pVec
 
 	rp_log_append_batch(capture->writer, &batch, header, batch.header_length, stored,
 						stored_length);
-	p2p_cursor_advance(&capture->cursor, &span, batch.hash);
+	p2p_batch_append(&batch, &capture->cursor);
 	/* only a single small transaction is sure to give the same batch again */
-	if (!plain || capture->appended)
+	if (!plain || capture->unsynced == RP_UNSYNCED_BATCHES)
 		capture->repeatable = false;
+	else if (capture->unsynced++ == 0)
+		capture->unsynced_us = rp_monotonic_us();
 	capture->appended = true;
 	capture->appended_bytes += batch.header_length + stored_length;
 	rp_liveness_report(capture->node, &capture->node->leadership->capture_us);
@@ -572,199 +562,4 @@ body_pack(RpCapture *capture, bool plain, uint8 *compression, uint32 *length)
 	}
 	*compression = rp_log_pack(writer->data, raw_length, capture->packed, &stored, length);
 	return stored;
-}
-
-/*
- * Seal the body, and publish everything up to done_lsn. If decoding again might give other bytes,
- * the log is fsynced first.
- */
-void
-rp_capture_flush(RpCapture *capture)
-{
-	MemoryContext old = MemoryContextSwitchTo(capture->step_memory);
-
-	rp_capture_seal(capture);
-	Assert(capture->cursor.seq == capture->seq && capture->cursor.parts == 0);
-	if (capture->appended && capture->repeatable)
-	{
-		Assert(capture->unsynced < RP_UNSYNCED_BATCHES);
-		rp_log_write(capture->writer);
-		if (capture->unsynced++ == 0)
-			capture->unsynced_us = rp_monotonic_us();
-		RP_CRASH_POINT("capture_after_write");
-	}
-	else
-		rp_capture_log_flush(capture);
-	capture->appended = false;
-
-	rp_ahead_flush_await(capture);
-	pending_versions_put(capture);
-	rp_capture_publish(capture);
-	if (capture->unsynced >= RP_UNSYNCED_BATCHES || rp_capture_log_flush_is_due(capture))
-		rp_capture_log_flush(capture);
-	/* peers may have at most this many batches that were lost before the start */
-	if (!capture->started && capture->seq >= capture->start_seq + RP_UNSYNCED_BATCHES)
-		capture->started = true;
-	rp_log_prepare(capture->writer);
-	MemoryContextSwitchTo(old);
-}
-
-/* Has the oldest batch that was published without an fsync waited for SYNC_DELAY_US? */
-bool
-rp_capture_log_flush_is_due(const RpCapture *capture)
-{
-	return capture->unsynced > 0 && rp_monotonic_us() - capture->unsynced_us >= SYNC_DELAY_US;
-}
-
-/* Append a position record, and make the log durable. */
-void
-rp_capture_log_flush(RpCapture *capture)
-{
-	RpNode *node = capture->node;
-
-	Assert(capture->done_lsn >= capture->synced_lsn);
-	rp_ahead_flush_await(capture);
-	position_append(capture);
-	RP_CRASH_POINT("capture_after_append");
-	if (capture->appended)
-		RP_CRASH_POINT("capture_before_sync");
-	rp_log_sync(capture->writer);
-	RP_CRASH_POINT("capture_after_sync");
-	pg_atomic_fetch_add_u64(&node->stats->log_syncs, 1);
-	capture->unsynced = 0;
-	capture->repeatable = capture->active;
-	capture->synced_lsn = capture->done_lsn;
-	capture->synced_us = rp_monotonic_us();
-	capture->remote_commits = 0;
-	rp_progress_write_begin(node);
-	node->progress->origins[RP_SELF].durable_seq = capture->seq;
-	rp_progress_write_end(node);
-}
-
-/* Append a position record: the state from which capture continues after a crash. */
-static void
-position_append(RpCapture *capture)
-{
-	static P2pPosition position;
-
-	position.lsn = capture->done_lsn;
-	position.seq = capture->seq;
-	position.stamp = capture->stamp;
-	position.floor = capture->floor;
-	position.led_seq = capture->led_seq;
-	position.led_tenure = capture->led_tenure;
-	position.protocol = capture->protocol;
-	position.hold = capture->hold.seq;
-	vector_copy(&position.vector, &capture->vector);
-	rp_log_append_position(capture->writer, &position);
-}
-
-/* Put the version entries of transactions whose batches are durable or repeatable. */
-static void
-pending_versions_put(RpCapture *capture)
-{
-	for (size_t i = 0; i < capture->npending; i++)
-	{
-		RpPendingVersion *pending = &capture->pending[i];
-		RpVersionEntry entry = {RP_SELF, pending->seq, pending->stamp};
-
-		rp_versions_put(pending->xid, &entry);
-	}
-	capture->npending = 0;
-}
-
-/* Publish capture's progress in shared memory, and wake the processes that wait for it. */
-void
-rp_capture_publish(RpCapture *capture)
-{
-	RpNode *node = capture->node;
-	RpSlotSet self = {0};
-	bool own;
-
-	Assert(capture->body.first_seq == 0 && !capture->appended && capture->npending == 0);
-	rp_ahead_flush_await(capture);
-	rp_progress_write_begin(node);
-	publish_vectors(capture);
-	own = publish_self(capture);
-	rp_progress_write_end(node);
-
-	rp_slots_add(&self, RP_SELF);
-	if (own)
-		rp_pollers_wake(node, &self); /* first, because peers are waiting */
-	if (capture->published_lsn != capture->done_lsn || own)
-		ConditionVariableBroadcast(&node->progress->captured_cv);
-	capture->published_lsn = capture->done_lsn;
-	rp_acks_advanced(node);
-	if (!own)
-	{
-		rp_commits_release(); /* these commits need no acknowledgement */
-		return;
-	}
-	ConditionVariableBroadcast(&node->progress->applied_cv);
-	if (pg_atomic_read_u32(&node->leadership->is_alone) != 0 || node->leadership->follows_batches)
-		rp_worker_wake(node, RP_WORKER_LEADER);
-	pg_memory_barrier();
-	if (node->contacts->is_pushing)
-		rp_worker_wake(node, RP_WORKER_GOSSIP);
-	if (pg_atomic_read_u32(&node->progress->apply_listens) != 0)
-		rp_worker_wake(node, RP_WORKER_APPLY);
-}
-
-/* Publish what was read about transactions of other nodes. The caller holds RpProgress.lock. */
-static void
-publish_vectors(RpCapture *capture)
-{
-	RpNode *node = capture->node;
-
-	Assert(LWLockHeldByMeInMode(&node->progress->lock, LW_EXCLUSIVE));
-	for (int slot = RP_SELF + 1; slot < capture->nmembers; slot++)
-	{
-		if (node->progress->origins[slot].captured_seq < capture->captured[slot])
-			node->progress->origins[slot].captured_seq = capture->captured[slot];
-	}
-	if (node->progress->capture.captured_lsn < capture->done_lsn)
-		node->progress->capture.captured_lsn = capture->done_lsn;
-	if (TransactionIdIsValid(capture->below_xid) && capture->below_lsn <= capture->done_lsn)
-	{
-		if (!TransactionIdIsValid(node->progress->capture.captured_below) ||
-			TransactionIdPrecedes(node->progress->capture.captured_below, capture->below_xid))
-			node->progress->capture.captured_below = capture->below_xid;
-		capture->below_xid = InvalidTransactionId;
-	}
-}
-
-/*
- * Publish this node's own transactions; false: there are no new ones. The caller holds
- * RpProgress.lock.
- */
-static bool
-publish_self(RpCapture *capture)
-{
-	RpNode *node = capture->node;
-	RpOriginProgress *progress = &node->progress->origins[RP_SELF];
-
-	Assert(LWLockHeldByMeInMode(&node->progress->lock, LW_EXCLUSIVE));
-	Assert(capture->published_seq == PG_UINT64_MAX || capture->published_seq <= capture->seq);
-	if (capture->published_seq == capture->seq)
-		return false;
-	capture->published_seq = capture->seq;
-	node->progress->capture.schema_seq = capture->schema_seq;
-	/* a restarted worker publishes some transactions again */
-	if (node->progress->capture.led_seq < capture->led_seq)
-	{
-		node->progress->capture.led_seq = capture->led_seq;
-		node->progress->capture.led_tenure = capture->led_tenure;
-	}
-	p2p_awaited_add(&node->progress->awaited, capture->seq, capture->stamp,
-					capture->unpublished_lsn);
-	capture->unpublished_lsn = InvalidXLogRecPtr;
-	progress->captured_seq = Max(progress->captured_seq, capture->seq);
-	progress->stored_seq = capture->seq;
-	progress->written_seq = capture->seq;
-	progress->applied_seq = Max(progress->applied_seq, capture->seq);
-	progress->written_stamp = capture->stamp;
-	progress->applied_stamp = capture->stamp;
-	if (progress->oldest_seq == 0)
-		progress->oldest_seq = capture->oldest_seq;
-	return true;
 }

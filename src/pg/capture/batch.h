@@ -62,30 +62,7 @@ void rp_transaction_commit(RpCapture *capture);
  * and empty the body. Does nothing if the body is empty. No transaction may be open.
  */
 void rp_capture_seal(RpCapture *capture);
-/*
- * Make all captured transactions visible to other processes. This seals the body, writes the
- * batches to the change log, adds their entries to the version index, and publishes the progress in
- * shared memory.
- *
- * The log is flushed to disk before publishing, unless decoding the WAL again would give the same
- * bytes (RpCapture.repeatable).
- */
-void rp_capture_flush(RpCapture *capture);
-/*
- * Append a position record to the change log, and flush the log to disk. After a crash, capture
- * continues from the last such record. The log must not end with a part of an unfinished
- * transaction.
- */
-void rp_capture_log_flush(RpCapture *capture);
-/*
- * Return whether rp_capture_log_flush() is due because a published batch has waited too long to be
- * flushed to disk.
- */
-bool rp_capture_log_flush_is_due(const RpCapture *capture);
-/*
- * Publish capture's progress in shared memory, and wake the processes that wait for it. No
- * transaction may be waiting for rp_capture_flush().
- */
-void rp_capture_publish(RpCapture *capture);
+/* Append an empty transaction of a tenure, as a batch of its own (core/p2p_reserve.c). */
+void rp_placeholder_append(RpCapture *capture, uint64 tenure);
 
 #endif /* RP_CAPTURE_BATCH_H */

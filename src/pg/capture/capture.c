@@ -122,9 +122,11 @@
 #include "capture/batch.h"
 #include "capture/capture.h"
 #include "capture/captured.h"
+#include "capture/early.h"
 #include "capture/feed.h"
 #include "capture/memory.h"
 #include "capture/position.h"
+#include "capture/publish.h"
 #include "capture/tenures.h"
 #include "capture/unguarded.h"
 #include "node/lifecycle/shutdown.h"
@@ -151,6 +153,8 @@
 #define MUCH_TIMER_MS 10
 /* The WAL of a few small transactions. */
 #define LITTLE_WAL 2048
+#define EARLY_WAL (64 * 1024)
+#define MOST_SINGLES 32
 /* The shortest rest: a latch has timeouts of whole milliseconds. */
 #define NAP_MIN_US 1000
 /* The rest in a series of schema changes. */
@@ -185,14 +189,14 @@ static XLogRecPtr insert_end(void);
 static bool capture_read_ahead(RpCapture *capture);
 static void capture_read_wal(RpCapture *capture, XLogRecPtr limit);
 static void record_process(RpCapture *capture);
+static void server_start_follow(RpCapture *capture);
 static void commit_account(RpCapture *capture, XLogRecPtr end);
 static void commit_refill(RpCapture *capture, int slot);
 static void remote_versions_put(RpCapture *capture, int slot);
 static void commit_remote(RpCapture *capture, int slot);
 static void commit_local(RpCapture *capture, uint64 seq_before);
-static void pending_version_add(RpCapture *capture, uint64 xid);
 static void start_reached(RpCapture *capture);
-static bool batch_is_full(RpCapture *capture);
+static void commit_seal(RpCapture *capture);
 static bool position_is_due(RpCapture *capture);
 static void confirm_if_due(RpCapture *capture);
 static bool time_is_up(int64 since_us, int ms);
@@ -273,8 +277,8 @@ sync_at_end(int code, Datum arg)
 	RpCapture *capture = (RpCapture *) DatumGetPointer(arg);
 
 	(void) code;
-	if (capture->unsynced > 0 && !capture->tx.open && !capture->appended &&
-		capture->body.first_seq == 0 && rp_log_writer_is_usable(capture->writer))
+	if (!capture->tx.open && !capture->appended && capture->body.first_seq == 0 &&
+		rp_log_writer_is_usable(capture->writer) && !rp_early_end(capture) && capture->unsynced > 0)
 		rp_capture_log_flush(capture);
 }
 
@@ -298,7 +302,7 @@ capture_create(RpNode *node)
 	CurrentResourceOwner = capture->owner;
 	capture->slot_of_origin = palloc(PG_UINT16_MAX + 1);
 	memset(capture->slot_of_origin, RP_NO_SLOT, PG_UINT16_MAX + 1);
-	capture->published_seq = PG_UINT64_MAX;
+	capture->served_seq = capture->published_seq = PG_UINT64_MAX;
 	rp_identity_read(node->dboid, &capture->identity);
 	rp_body_init(capture);
 	return capture;
@@ -333,6 +337,7 @@ capture_round(RpCapture *capture)
 	RP_CRASH_POINT("capture_before_round");
 	rp_capture_members_refresh(capture);
 	protocol_follow(capture);
+	rp_early_follow(capture);
 	rp_anchors_upkeep(capture);
 	rp_capture_forget_released(capture);
 	captured_below_prepare(capture);
@@ -353,8 +358,8 @@ capture_round(RpCapture *capture)
 		rp_node_fault_set(capture->node, RP_FAULT_NO_CAPTURE, false);
 		rp_node_fault_set(capture->node, RP_FAULT_UNGUARDED, false);
 	}
-	/* An earlier worker has published only flushed WAL, so all of that has been read again. */
-	capture->started = true;
+	/* All WAL that an earlier worker has sent is flushed, and has been read again. */
+	capture->started = capture->has_read_start = true;
 	p2p_pace_note(&capture->pace, rp_monotonic_us(),
 				  capture->commits - capture->applied_commits - local_commits);
 	if (capture->seq == seq + 1 && capture->unsynced > 0)
@@ -415,7 +420,12 @@ capture_wait(RpCapture *capture, XLogRecPtr limit, bool much)
 	int64 delay_us = capture->in_series ? Min(max_us, SERIES_REST_MS * 1000)
 										: p2p_pace_delay(&capture->pace, rp_monotonic_us(), max_us);
 
-	if (delay_us >= NAP_MIN_US)
+	if (rp_ahead_next_flush_await(capture))
+	{
+		rp_worker_check(node, RP_WORKER_CAPTURE);
+		return;
+	}
+	if (delay_us >= NAP_MIN_US && capture->early_tenure == 0)
 	{
 		capture_sleep(capture, (long) (delay_us / 1000));
 		return;
@@ -445,7 +455,7 @@ capture_sleep(RpCapture *capture, long ms)
 /*
  * Flush the WAL of asynchronous commits, and return the flush pointer. A synchronous commit does
  * not publish its end before it has waited. So while the sync worker runs, flush all WAL that is
- * inserted.
+ * inserted. Do the same if an earlier worker may have sent it.
  */
 static XLogRecPtr
 flush_target(RpCapture *capture)
@@ -453,7 +463,7 @@ flush_target(RpCapture *capture)
 	XLogRecPtr flushed = GetFlushRecPtr(NULL);
 	XLogRecPtr committed = pg_atomic_read_u64(&capture->node->progress->commit_lsn);
 
-	if (rp_sync_is_running())
+	if (rp_sync_is_running() || capture->early_tenure != 0)
 		committed = Max(committed, insert_end());
 	if (committed > flushed)
 	{
@@ -495,19 +505,23 @@ insert_end(void)
 }
 
 /*
- * Read what a committing client is flushing (ahead.c). Return whether these records give a batch,
- * and nothing is left unread that another process waits for.
+ * Read what a committing client is flushing (ahead.c). Return whether nothing is left unread that
+ * another process waits for. Unless batches are early, the records must also give a batch.
  */
 static bool
 capture_read_ahead(RpCapture *capture)
 {
-	XLogRecPtr limit = rp_ahead_limit(capture, insert_end());
+	XLogRecPtr awaited =
+		Max(GetFlushRecPtr(NULL), pg_atomic_read_u64(&capture->node->progress->commit_lsn));
+	XLogRecPtr limit = insert_end();
 	uint64 seq = capture->seq;
 
-	if (XLogRecPtrIsInvalid(limit))
+	if (!rp_ahead_is_useful(capture, limit))
 		return false;
 	rp_wal_read_ahead(limit);
 	capture_read_wal(capture, limit);
+	if (capture->early_tenure != 0)
+		return capture->done_lsn >= awaited;
 	return capture->seq != seq && capture->done_lsn == insert_end();
 }
 
@@ -546,8 +560,8 @@ record_process(RpCapture *capture)
 	/* decoding begins before the start position; the log already has the earlier commits */
 	if (!capture->caught_up && reader->ReadRecPtr >= capture->start_lsn)
 		start_reached(capture);
-	if (capture->caught_up && XLogRecGetRmid(reader) == RM_XLOG_ID)
-		rp_unguarded_follow(reader);
+	if (rp_wal_record_is_start(reader))
+		server_start_follow(capture);
 	(void) rp_commit_group_note_read(reader, &capture->commit_group);
 	if (capture->caught_up && rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_FLOOR)
 		floor_raise(capture, note.floor);
@@ -567,6 +581,7 @@ record_process(RpCapture *capture)
 	if (is_commit)
 	{
 		capture->commits++;
+		capture->commit_end_lsn = end;
 		/* only a local transaction with replicated changes has got a seq */
 		if (capture->seq != seq_before)
 			commit_local(capture, seq_before);
@@ -581,10 +596,21 @@ record_process(RpCapture *capture)
 		return;
 	Assert(end >= capture->done_lsn);
 	capture->done_lsn = end;
-	/* publish a batch that is sealed or full now, without waiting for the end of the WAL */
-	if (is_commit &&
-		(capture->appended || (capture->body.first_seq != 0 && batch_is_full(capture))))
-		rp_capture_flush(capture);
+	if (is_commit)
+		commit_seal(capture);
+}
+
+/* Act on a record that a start of the server follows. */
+static void
+server_start_follow(RpCapture *capture)
+{
+	if (!capture->caught_up)
+	{
+		capture->refill_starts++;
+		return;
+	}
+	rp_unguarded_follow(capture->decoding->reader);
+	rp_early_server_start(capture);
 }
 
 /*
@@ -728,43 +754,13 @@ commit_remote(RpCapture *capture, int slot)
 	capture->applied_commits++;
 }
 
-/* Remember the xids of the local transaction that decoding has just finished. */
+/* Account for the local transaction that decoding has just finished. */
 static void
 commit_local(RpCapture *capture, uint64 seq_before)
 {
-	const RpCommitRecord *commit = &capture->commit;
-
 	if (capture->seq != seq_before + 1 || !capture->caught_up)
 		elog(ERROR, "sequence " UINT64_FORMAT " was given out of order", capture->seq);
-	if (XLogRecPtrIsInvalid(capture->unpublished_lsn))
-		capture->unpublished_lsn = capture->decoding->reader->ReadRecPtr;
-	pending_version_add(capture, commit->full_xid);
-	for (int i = 0; i < commit->nsubxacts; i++)
-		pending_version_add(capture,
-							commit->full_xid + (int32) (commit->subxacts[i] - commit->xid));
-}
-
-/* Remember a version entry of the last transaction until its batch is flushed. */
-static void
-pending_version_add(RpCapture *capture, uint64 xid)
-{
-	RpPendingVersion *pending;
-
-	if (capture->npending == capture->max_pending)
-	{
-		capture->max_pending = Max(1024, capture->max_pending * 2);
-		if (capture->pending == NULL)
-			capture->pending =
-				MemoryContextAllocHuge(capture->memory,
-									   capture->max_pending * sizeof(RpPendingVersion));
-		else
-			capture->pending =
-				repalloc_huge(capture->pending, capture->max_pending * sizeof(RpPendingVersion));
-	}
-	pending = &capture->pending[capture->npending++];
-	pending->xid = xid;
-	pending->seq = capture->seq;
-	pending->stamp = capture->stamp;
+	rp_capture_pending_add(capture);
 }
 
 /*
@@ -815,21 +811,40 @@ stays_single(const RpCapture *capture)
 	if (!capture->repeatable || capture->body.first_seq != capture->body.last_seq)
 		return false;
 	left = insert_end() - capture->done_lsn;
+	if (capture->early_tenure != 0)
+		return left < EARLY_WAL;
 	return left > 0 && left < LITTLE_WAL && p2p_pace_is_quiet(&capture->pace, rp_monotonic_us());
 }
 
-/* Is it time to seal the body although there is more WAL to read? */
 static bool
-batch_is_full(RpCapture *capture)
+batch_is_full(const RpBody *body)
 {
-	const RpBody *body = &capture->body;
-
-	/* one transaction for each batch, as in those that were published before they were durable */
-	if (!capture->started || stays_single(capture))
-		return true;
 	return body->writer.length >= (size_t) rp_batch_max_kb * 1024 ||
 		   body->nrelations >= RP_BODY_RELATIONS_SOFT ||
 		   time_is_up(body->since_us, rp_batch_delay_ms);
+}
+
+/*
+ * After a commit, seal and publish what must not wait for the end of the WAL. Single transactions
+ * leave together, because a voter would flush the first of them alone.
+ */
+static void
+commit_seal(RpCapture *capture)
+{
+	bool has_body = capture->body.first_seq != 0;
+
+	if (has_body && capture->started && stays_single(capture))
+	{
+		rp_capture_seal(capture);
+		if (capture->repeatable && capture->seq < capture->served_seq + MOST_SINGLES)
+			return;
+	}
+	/* after a start, each batch has one transaction, as those that were lost from the log */
+	else if (has_body ? capture->started && !batch_is_full(&capture->body) &&
+							(!capture->appended || capture->repeatable)
+					  : !capture->appended || capture->repeatable)
+		return;
+	rp_capture_flush(capture);
 }
 
 /* Is it time to write a position without a batch, or to fsync batches that are published? */

@@ -70,6 +70,7 @@ typedef struct RpBody
 	int64 since_us;         /* monotonic time at which the first transaction was begun */
 	P2pVector deps;         /* deps of the first transaction */
 	uint64 tenure;          /* of all its transactions */
+	bool is_placeholder;    /* its one transaction is such */
 	P2pVector last_deps;    /* deps of the last complete transaction */
 } RpBody;
 
@@ -95,14 +96,16 @@ typedef struct RpOpenTransaction
 } RpOpenTransaction;
 
 /*
- * An entry for the version index. rp_capture_flush() adds the entry to the index after it has
- * written the transaction's batch to the change log.
+ * An entry for the version index. rp_capture_publish() adds the entry to the index when the
+ * transaction's batch is in the change log, and its commit record is flushed.
  */
 typedef struct RpPendingVersion
 {
 	uint64 xid;
 	uint64 seq;
 	P2pStamp stamp;
+	XLogRecPtr begin_lsn; /* of the commit record */
+	XLogRecPtr end_lsn;
 } RpPendingVersion;
 
 /* The state of the capture worker. It is in the worker's local memory. */
@@ -141,12 +144,11 @@ typedef struct RpCapture
 	P2pStamp floor; /* new stamps must be greater; see "Stamps" in capture.c */
 	uint8 protocol; /* protocol version in which batches are written */
 	P2pHold hold;
+	uint64 early_tenure; /* its transactions may be sent before the flush (early.c); or 0 */
+	uint64 reserve_seq;  /* the end of the last reserve, or 0 */
 
 	XLogRecPtr done_lsn; /* end of the last processed WAL record */
-	/*
-	 * Start of the first local commit record that is not published yet; invalid if there is none.
-	 */
-	XLogRecPtr unpublished_lsn;
+	XLogRecPtr commit_end_lsn; /* end of the last commit record among them */
 	uint64 commits;         /* number of local and remote commits read by this worker */
 	uint64 applied_commits; /* the remote ones among them, which need no batch */
 	/*
@@ -175,11 +177,13 @@ typedef struct RpCapture
 	RpLogWriter *writer;   /* writer of this node's own change log */
 	P2pCursor cursor;      /* where the change log ends, with all appended batches */
 	bool appended;         /* there are appended batches that are not published */
+	bool awaits_flush;     /* one of these, or the body, must not be sent early */
 	uint64 appended_bytes; /* of all batches of this worker */
-	uint32 unsynced;       /* number of batches that are published, but not durable */
-	int64 unsynced_us;     /* monotonic time at which the oldest non-durable batch was published */
+	uint32 unsynced;       /* number of repeatable batches that are not durable */
+	int64 unsynced_us;     /* monotonic time at which the oldest of them was appended */
 	uint64 start_seq;      /* last seq in the change log when this worker started */
 	bool started;          /* every batch that an earlier worker may have published is in the log */
+	bool has_read_start;   /* so is all that the WAL had when this worker started */
 	bool active;           /* the node was active when the members were last read */
 	/*
 	 * Decoding the WAL again would give the same bytes for every batch since the last flush of the
@@ -231,7 +235,9 @@ typedef struct RpCapture
 	XLogRecPtr start_lsn;  /* commits after this LSN are new to the change log */
 	XLogRecPtr refill_lsn; /* confirmed position of the slot when the worker started */
 	HTAB *refill;          /* local commits between refill_lsn and start_lsn, by xid */
+	uint64 refill_starts;  /* starts of the server between them; each can have a reserve */
 
+	uint64 served_seq;        /* `seq` as last offered to peers */
 	uint64 published_seq;     /* `seq` as last published in shared memory */
 	XLogRecPtr published_lsn; /* done_lsn as last published in shared memory */
 } RpCapture;

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "capture/batch.h"
+#include "capture/publish.h"
 #include "capture/captured.h"
 #include "node/progress/progress.h"
 #include "node/progress/released.h"

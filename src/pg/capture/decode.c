@@ -333,6 +333,7 @@ plugin_change(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, Relation relat
 				elog(ERROR, "unexpected change %d", (int) change->action);
 		}
 		capture->tx.changes_schema |= entry->is_schema_log;
+		capture->awaits_flush |= entry->is_ours;
 		if (++changes % CHANGES_PER_CHECK == 0 && !PostmasterIsAlive())
 			proc_exit(1);
 	}

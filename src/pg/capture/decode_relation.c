@@ -251,6 +251,7 @@ relation_is_replicated(RpDecodeRelation *entry, Relation relation)
 	const char *schema = get_namespace_name(RelationGetNamespace(relation));
 	bool ours = schema != NULL && strcmp(schema, RP_SCHEMA) == 0;
 
+	entry->is_ours = ours;
 	entry->is_rule =
 		ours && (strcmp(name, RP_EXCLUSION_LIST) == 0 || strcmp(name, RP_HANDLER_LIST) == 0);
 	entry->is_sent_values = ours && strcmp(name, RP_SENT_VALUES) == 0;

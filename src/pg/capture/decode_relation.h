@@ -61,6 +61,7 @@ typedef struct RpDecodeRelation
 	Oid relid;  /* hash key */
 	bool valid; /* false: the entry must be built again before use */
 	bool replicated;
+	bool is_ours;        /* the table belongs to the extension */
 	bool is_rule;        /* the table is replp2p.excluded_tables or replp2p.table_handlers */
 	bool is_schema_log;  /* the table is replp2p.schema_log */
 	bool keeps_no_rows;  /* the table only carries our messages, so only inserts are sent */

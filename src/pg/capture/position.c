@@ -52,6 +52,7 @@
 #include "utils/varlena.h"
 #include "utils/wait_event.h"
 
+#include "capture/ahead.h"
 #include "capture/anchors.h"
 #include "capture/capture.h"
 #include "capture/captured.h"
@@ -78,6 +79,7 @@
 #include "support/monotonic.h"
 #include "versions/xid_versions.h"
 #include "wal/wal_read.h"
+#include "p2p_reserve.h"
 
 #define PLUGIN_SETTING "output_plugin_libraries"
 #define WAIT_FOR_WAL_MS 10
@@ -180,6 +182,7 @@ members_load(RpNode *node)
 	Assert(MyReplicationSlot == NULL);
 	StartTransactionCommand();
 	loaded = rp_members_load(node);
+	rp_ahead_prepare();
 	CommitTransactionCommand();
 	if (!loaded)
 		proc_exit(0);
@@ -357,6 +360,8 @@ position_restore(RpCapture *capture, const RpLogEnd *end)
 		capture->led_seq = position->led_seq;
 		capture->led_tenure = position->led_tenure;
 		capture->protocol = position->protocol;
+		capture->early_tenure = position->early_tenure;
+		capture->reserve_seq = position->reserve_seq;
 		for (int slot = RP_SELF + 1; slot < capture->nmembers; slot++)
 		{
 			uint64 seq = p2p_vector_get(&position->vector, &capture->origins[slot]);
@@ -504,14 +509,14 @@ rp_capture_refill_note(RpCapture *capture, const RpCommitRecord *commit)
 }
 
 /*
- * Put the version entries of the n local commits that were remembered. Each seq is one commit, so
- * these are among the last n transactions in the log.
+ * Put the version entries of the n local commits that were remembered. Each seq outside a reserve
+ * is one commit, so these are among the last n such transactions in the log.
  */
 void
 rp_capture_refill_finish(RpCapture *capture)
 {
 	uint64 n = capture->refill == NULL ? 0 : hash_get_num_entries(capture->refill);
-	uint64 after = n < capture->seq ? capture->seq - n : 0;
+	uint64 after = capture->seq - Min(capture->seq, n + capture->refill_starts * P2P_RESERVE_SEQS);
 	RpLogReader *log;
 	P2pBlock bytes;
 	static P2pBatch batch;

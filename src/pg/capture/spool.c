@@ -46,6 +46,7 @@
 
 #include "capture/batch.h"
 #include "capture/capture.h"
+#include "capture/publish.h"
 #include "capture/spool.h"
 #include "support/crashpoint.h"
 #include "support/directory.h"
@@ -364,7 +365,7 @@ chunks_copy(RpCapture *capture, RpSpool *spool)
 		ereport(ERROR, errcode_for_file_access(),
 				errmsg("could not open file \"%s\": %m", spool->path));
 	/* Its tables are numbered from 0, so the body must be empty. */
-	if (capture->body.first_seq != 0)
+	if (capture->body.first_seq != 0 || capture->appended)
 		rp_capture_flush(capture);
 	Assert(capture->body.nrelations == 0);
 	rp_transaction_begin(capture);

@@ -25,7 +25,6 @@
  */
 #include "postgres.h"
 
-#include "catalog/pg_control.h"
 #include "miscadmin.h"
 #include "replication/slot.h"
 #include "utils/lsyscache.h"
@@ -132,11 +131,9 @@ gap_after(XLogRecPtr lsn)
 void
 rp_unguarded_follow(XLogReaderState *reader)
 {
-	uint8 kind = XLogRecGetInfo(reader) & ~XLR_INFO_MASK;
 	Gap *gap = gap_after(reader->ReadRecPtr);
 
-	if ((kind != XLOG_CHECKPOINT_SHUTDOWN && kind != XLOG_END_OF_RECOVERY) || gap == NULL ||
-		!XLogRecPtrIsInvalid(gap->begin))
+	if (gap == NULL || !XLogRecPtrIsInvalid(gap->begin))
 		return;
 	gap->begin = reader->ReadRecPtr;
 	gaps_write();

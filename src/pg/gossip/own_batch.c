@@ -13,11 +13,11 @@
 #include "log/changelog.h"
 
 void
-rp_own_batch_ask(const RpIdentity *me, uint64 after_seq, P2pWriter *w)
+rp_own_batches_ask(const RpIdentity *me, uint64 after_seq, uint32 max_bytes, P2pWriter *w)
 {
 	P2pPull *pull = palloc0(sizeof(P2pPull));
 
-	pull->max_bytes = 1;
+	pull->max_bytes = max_bytes;
 	pull->max_replies = 1;
 	pull->nwants = 1;
 	pull->wants[0] = (P2pPullWant) {.origin = me->self, .after_seq = after_seq};
@@ -26,17 +26,20 @@ rp_own_batch_ask(const RpIdentity *me, uint64 after_seq, P2pWriter *w)
 }
 
 bool
-rp_own_batch_read(const RpIdentity *me, uint64 after_seq, const StringInfoData *reply,
+rp_own_batches_open(const StringInfoData *reply, P2pReader *r)
+{
+	p2p_reader_init(r, reply->data, (size_t) reply->len);
+	return p2p_get_u8(r) == P2P_MSG_PULL_REPLY;
+}
+
+bool
+rp_own_batch_next(const RpIdentity *me, uint64 after_seq, P2pReader *r, P2pBlock *bytes,
 				  P2pBatch *batch)
 {
-	P2pBlock bytes;
-	P2pReader r;
-
-	p2p_reader_init(&r, reply->data, (size_t) reply->len);
-	return p2p_get_u8(&r) == P2P_MSG_PULL_REPLY && p2p_pull_reply_next(&r, &bytes) == P2P_OK &&
-		   p2p_batch_parse(bytes.bytes, bytes.length, batch) == P2P_OK &&
+	return p2p_pull_reply_next(r, bytes) == P2P_OK &&
+		   p2p_batch_parse(bytes->bytes, bytes->length, batch) == P2P_OK &&
 		   p2p_origin_equal(&batch->origin, &me->self) && batch->span.last_seq > after_seq &&
-		   p2p_batch_verify(batch, bytes.bytes, &me->group, me->public_key) == P2P_OK;
+		   p2p_batch_verify(batch, bytes->bytes, &me->group, me->public_key) == P2P_OK;
 }
 
 bool
@@ -50,7 +53,9 @@ rp_own_batch_is_same(RpNode *node, const RpIdentity *me, const P2pBatch *batch, 
 
 	if (rp_log_seek(reader, batch->span.first_seq - 1, batch->span.part, false) &&
 		rp_log_read_to(reader, &limit, &bytes, &own) == P2P_OK)
-		is_ours = memcmp(own.hash, batch->hash, sizeof(own.hash)) == 0;
+		is_ours = memcmp(own.hash, batch->hash, sizeof(own.hash)) == 0 ||
+				  (own.is_placeholder != batch->is_placeholder && own.tenure == batch->tenure &&
+				   own.span.last_seq == batch->span.last_seq);
 	rp_log_close_reader(reader);
 	return is_ours;
 }

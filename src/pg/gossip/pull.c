@@ -645,7 +645,11 @@ batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 	if (p2p_batch_check(&batch, &pull->me->group, log->public_key) == P2P_OK &&
 		rp_pull_judge_place(log, &log->run_end, &batch) == NULL)
 	{
-		batch_run_add(log, &batch, bytes);
+		/* the signature of a placeholder does not vouch for the early batch before it */
+		if (!p2p_batch_is_chained(&batch, &log->run_end))
+			batch_run_append(pull, slot, peer, taken);
+		if (!log->skip)
+			batch_run_add(log, &batch, bytes);
 		return true;
 	}
 	/* The batch is bad. Keep the good ones before it, and find the reason for the refusal. */
@@ -674,7 +678,7 @@ batch_run_add(PulledLog *log, const P2pBatch *batch, const P2pBlock *bytes)
 									: repalloc_huge(log->run, log->max_run * sizeof(P2pBlock));
 	}
 	log->run[log->nrun++] = *bytes;
-	p2p_cursor_advance(&log->run_end, &batch->span, batch->hash);
+	p2p_batch_append(batch, &log->run_end);
 }
 
 /* Append the run if its last signature is valid, else the batches before the first invalid one. */
@@ -742,7 +746,9 @@ batch_check_body(RpPull *pull, const PulledLog *log, const P2pBatch *batch)
 		status = rp_log_unpack_into(batch, unpacked);
 	}
 	if (status == P2P_OK)
-		status = p2p_body_check(batch, body, batch->raw_length, log->stamp, pull->body_memory);
+		status = p2p_body_check(batch, body, batch->raw_length,
+								p2p_batch_is_chained(batch, &log->cursor) ? log->stamp : 0,
+								pull->body_memory);
 	if (unpacked != NULL)
 		pfree(unpacked);
 	return status;

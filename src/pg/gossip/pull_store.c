@@ -157,7 +157,7 @@ rp_pull_judge_place(const PulledLog *log, const P2pCursor *cursor, const P2pBatc
 		return p2p_member_may_begin(&member, &batch->span, batch->previous_hash)
 				   ? NULL
 				   : "it cannot be the first batch of the change log";
-	if (memcmp(batch->previous_hash, cursor->hash, P2P_HASH_SIZE) != 0)
+	if (!p2p_batch_continues(batch, cursor))
 		return "it does not continue the change log stored on this node";
 	return NULL;
 }
@@ -218,7 +218,7 @@ batch_account(RpPull *pull, PulledLog *log, const P2pBatch *batch)
 	rp_protocol_raise(pull->node, batch->protocol);
 	if (log->oldest_seq == 0)
 		log->oldest_seq = batch->span.first_seq;
-	p2p_cursor_advance(&log->cursor, &batch->span, batch->hash);
+	p2p_batch_append(batch, &log->cursor);
 	if (batch->span.final)
 		log->stamp = batch->last_stamp;
 	log->parts_bytes =

@@ -35,6 +35,7 @@
 #include "gossip/serve.h"
 #include "link/session.h"
 #include "node/progress/contacts.h"
+#include "node/progress/leadership.h"
 #include "node/progress/progress.h"
 #include "node/workers/worker.h"
 #include "support/monotonic.h"
@@ -118,7 +119,7 @@ rp_push_send_due(RpPeers *peers)
 
 		if (peer->pushing != RP_PUSH_NONE && rp_control_is_free(peer) &&
 			(peer->pushing == RP_PUSH_ASKED ||
-			 rp_log_extent(node, RP_SELF).readable_seq > peer->push_want.after_seq))
+			 rp_served_extent(node, RP_SELF).readable_seq > peer->push_want.after_seq))
 			push_send(peers, slot);
 	}
 }

@@ -20,6 +20,8 @@
  * is too stale for that decision. So the member is then also asked for the transaction after this
  * node's last one, whatever its state says.
  *
+ * A leader that has crashed expects to lack some batches. It asks for these first (regain.c).
+ *
  * A hostile member could lie. So the node asks for the first of these transactions. Only a batch
  * that this node has signed itself proves that they existed.
  *
@@ -34,6 +36,7 @@
 #include "utils/memutils.h"
 
 #include "gossip/own_batch.h"
+#include "gossip/regain.h"
 #include "gossip/restored_watch.h"
 #include "membership/clones.h"
 #include "membership/member_states.h"
@@ -51,6 +54,8 @@
 #define ASK_AGAIN_US INT64CONST(60000000)
 /* Time between two requests if the member has sent a transaction that this node has. */
 #define ASK_SOON_US INT64CONST(1000000)
+/* All early batches of a reserve fit into a reply of this size. */
+#define REGAIN_BYTES (2 * 1024 * 1024)
 /*
  * How long an operator's first decision waits for capture. It also waits this long for contact with
  * a member, if it may be taken without one.
@@ -62,6 +67,7 @@ typedef struct Told
 {
 	bool is_equal; /* it has the same transactions of this node, as far as it has any */
 	int64 ask_us;  /* monotonic; it is not asked before, unless an operator waits */
+	int64 regain_us; /* when it was last asked for early batches */
 } Told;
 
 /* A member is asked for the batch with this node's transaction after after_seq. */
@@ -74,6 +80,7 @@ typedef struct Question
 	bool is_ahead;  /* the member says that it has more than this node */
 	uint64 decided; /* RpClones.decided when it was asked */
 	bool is_answered;
+	bool regains; /* it is asked for the early batches that this node has lost */
 } Question;
 
 /* The own log has all that was ever served from it, once capture has read up to lsn. */
@@ -88,6 +95,8 @@ static bool log_is_reopened(RpNode *node);
 static bool contact_is_due(RpNode *node);
 static int member_choose(RpNode *node, const RpIdentity *me, uint64 own_seq, bool is_asked,
 						 bool *any_ahead, uint64 *told_seq);
+static bool regain_begin(RpNode *node, const RpIdentity *me);
+static void reply_judge(RpNode *node, const RpIdentity *me);
 static void question_begin(RpNode *node, const RpIdentity *me);
 static void question_send(const RpIdentity *me);
 static void batch_judge(RpNode *node, const RpIdentity *me, const P2pBatch *batch);
@@ -121,6 +130,8 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 	own_seq = node->progress->origins[RP_SELF].written_seq;
 	opened = node->progress->origins[RP_SELF].opened;
 	LWLockRelease(&node->progress->lock);
+	if (captured_lsn != InvalidXLogRecPtr && regain_begin(node, me))
+		return !is_asked;
 	if (opened != opening.opened)
 		opening_note(node, opened);
 	for (int i = 0; is_asked && i < RP_MAX_MEMBERS; i++)
@@ -141,6 +152,7 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 						   .own_seq = own_seq,
 						   .is_ahead = told_seq > own_seq,
 						   .decided = decided};
+	told[slot].ask_us = rp_monotonic_us() + ASK_AGAIN_US;
 	question_begin(node, me);
 	return !is_asked;
 }
@@ -194,6 +206,21 @@ contact_is_due(RpNode *node)
 	return !is_ready && !is_late;
 }
 
+/* Return how many transactions of this node a member says that it has; -1 if it is not linked. */
+static int64
+stored_seq_of(RpNode *node, const RpIdentity *me, int slot)
+{
+	static uint8 memory[P2P_STATE_MAX_SIZE];
+	static P2pNodeState state;
+
+	/* these two are written by this process */
+	if (!node->contacts->members[slot].connected ||
+		node->members[slot].status != RP_MEMBER_ADMITTED ||
+		!rp_state_read(node, slot, memory, &state))
+		return -1;
+	return (int64) Min(p2p_vector_get(&state.stored, &me->self), PG_INT64_MAX);
+}
+
 /*
  * Return a linked member to ask, or -1: one that advertises transactions after own_seq of this
  * node, or else one whose last transaction of this node was not compared yet. *told_seq is the last
@@ -204,8 +231,6 @@ static int
 member_choose(RpNode *node, const RpIdentity *me, uint64 own_seq, bool is_asked, bool *any_ahead,
 			  uint64 *told_seq)
 {
-	uint8 *memory = palloc(P2P_STATE_MAX_SIZE);
-	P2pNodeState *state = palloc(sizeof(P2pNodeState));
 	int found = -1;
 	int greatest = -1;
 
@@ -213,15 +238,12 @@ member_choose(RpNode *node, const RpIdentity *me, uint64 own_seq, bool is_asked,
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
 		bool is_due = rp_monotonic_us() >= told[slot].ask_us;
-		uint64 seq;
+		int64 stored = stored_seq_of(node, me, slot);
+		uint64 seq = (uint64) stored;
 		int rank;
 
-		/* these two are written by this process */
-		if (!node->contacts->members[slot].connected ||
-			node->members[slot].status != RP_MEMBER_ADMITTED ||
-			!rp_state_read(node, slot, memory, state))
+		if (stored < 0)
 			continue;
-		seq = p2p_vector_get(&state->stored, &me->self);
 		*any_ahead |= seq > own_seq;
 		if (!is_asked && (seq == 0 || (told[slot].is_equal && seq <= own_seq) || !is_due))
 			continue;
@@ -233,9 +255,28 @@ member_choose(RpNode *node, const RpIdentity *me, uint64 own_seq, bool is_asked,
 			*told_seq = seq;
 		}
 	}
-	pfree(memory);
-	pfree(state);
 	return found;
+}
+
+/* Ask a linked member that has early batches which this node lacks. The members take turns. */
+static bool
+regain_begin(RpNode *node, const RpIdentity *me)
+{
+	uint64 after_seq = rp_regain_wanted_after(node, me);
+	int found = -1;
+
+	for (int slot = RP_SELF + 1; slot < node->nmembers && after_seq != PG_UINT64_MAX; slot++)
+	{
+		if (stored_seq_of(node, me, slot) > (int64) after_seq &&
+			(found < 0 || told[slot].regain_us < told[found].regain_us))
+			found = slot;
+	}
+	if (found < 0)
+		return false;
+	told[found].regain_us = rp_monotonic_us();
+	question = (Question) {.slot = found, .after_seq = after_seq, .regains = true};
+	question_begin(node, me);
+	return true;
 }
 
 /* Open the link of the question. */
@@ -251,7 +292,6 @@ question_begin(RpNode *node, const RpIdentity *me)
 	strlcpy(dsn, node->members[question.slot].dsn, sizeof(dsn));
 	target.peer = node->members[question.slot].origin.id;
 	LWLockRelease(&node->lock);
-	told[question.slot].ask_us = rp_monotonic_us() + ASK_AGAIN_US;
 	question.link = rp_link_make(&target);
 	MemoryContextSwitchTo(old);
 }
@@ -271,8 +311,6 @@ rp_restored_link(void)
 void
 rp_restored_continue(RpNode *node, const RpIdentity *me, bool socket_ready)
 {
-	P2pBatch batch;
-
 	switch (rp_link_step(question.link, socket_ready))
 	{
 		case RP_LINK_NOTHING:
@@ -281,8 +319,7 @@ rp_restored_continue(RpNode *node, const RpIdentity *me, bool socket_ready)
 			question_send(me);
 			return;
 		case RP_LINK_REPLIED:
-			if (rp_own_batch_read(me, question.after_seq, &question.link->reply, &batch))
-				batch_judge(node, me, &batch);
+			reply_judge(node, me);
 			if (question.decided != 0 && question.after_seq < question.own_seq)
 			{
 				question.after_seq = question.own_seq;
@@ -306,8 +343,25 @@ question_send(const RpIdentity *me)
 	P2pWriter w;
 
 	p2p_writer_init(&w, request, P2P_PULL_MAX_SIZE);
-	rp_own_batch_ask(me, question.after_seq, &w);
+	rp_own_batches_ask(me, question.after_seq, question.regains ? REGAIN_BYTES : 1, &w);
 	rp_link_send(question.link, request, w.length, (int64) rp_connect_timeout_s * 1000);
+}
+
+static void
+reply_judge(RpNode *node, const RpIdentity *me)
+{
+	P2pReader r;
+	P2pBlock bytes;
+	P2pBatch batch;
+
+	if (question.regains)
+	{
+		if (!rp_regain_store(node, me, &question.link->reply))
+			rp_node_restored_found(node, rp_member_name(node, question.slot));
+	}
+	else if (rp_own_batches_open(&question.link->reply, &r) &&
+			 rp_own_batch_next(me, question.after_seq, &r, &bytes, &batch))
+		batch_judge(node, me, &batch);
 }
 
 /* Compare the batch with this node's own log. */

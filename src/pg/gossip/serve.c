@@ -31,7 +31,8 @@
  * A batch is served as soon as it is written, even if it is not durable here. This is safe because
  * the batch cannot change any more: its origin has it on disk, or will produce the same bytes again
  * from its WAL (capture/batch.c). If this node loses the batch in a crash, peers that have received
- * it keep it, and it remains valid.
+ * it keep it, and it remains valid. The same holds for an early batch of a leader, which never uses
+ * its seq again (core/p2p_reserve.c).
  *
  * While the backend waits, it holds no snapshot, and no lock except that on its own virtual
  * transaction id (rp_exchange_snapshot_release). The process that appends a batch wakes the
@@ -65,6 +66,7 @@
 #include "node/lifecycle/shutdown.h"
 #include "node/progress/acks.h"
 #include "node/progress/contacts.h"
+#include "node/progress/leadership.h"
 #include "node/progress/pollers.h"
 #include "node/progress/progress.h"
 #include "node/progress/sync_state.h"
@@ -384,7 +386,7 @@ any_new_batch(RpNode *node, const ServedWant *wants, int n)
 	bool news = false;
 
 	for (int i = 0; i < n && !news; i++)
-		news = rp_log_extent(node, wants[i].slot).readable_seq > wants[i].want->after_seq;
+		news = rp_served_extent(node, wants[i].slot).readable_seq > wants[i].want->after_seq;
 	return news;
 }
 
@@ -438,7 +440,7 @@ pull_reply_fill(RpNode *node, const P2pPull *pull, ServedWant *wants, int n, Str
 	appendStringInfoChar(reply, (char) P2P_MSG_PULL_REPLY);
 	for (int i = 0; i < n; i++)
 	{
-		wants[i].extent = rp_log_extent(node, wants[i].slot);
+		wants[i].extent = rp_served_extent(node, wants[i].slot);
 		if (wants[i].want->parts > 0 && wants[i].extent.readable_seq > wants[i].want->after_seq)
 			RP_CRASH_POINT("serve_further_parts");
 	}

@@ -199,7 +199,7 @@ rp_check_own_log(RpHealthRun *run)
 	const RpNodeView *view = run->view;
 	int teller;
 	uint64 told = rp_view_told_seq(view, RP_SELF, &teller);
-	uint64 own = view->members[RP_SELF].progress.stored_seq;
+	uint64 own = view->members[RP_SELF].progress.written_seq;
 
 	if (rp_is_clone(run->node))
 	{

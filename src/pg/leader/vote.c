@@ -167,6 +167,8 @@ facts_update(RpNode *node, P2pElector *e)
 	capture = rp_capture_progress(node);
 	facts->led_seq = capture.led_seq;
 	facts->led_tenure = capture.led_tenure;
+	facts->reserve = capture.reserve;
+	p2p_elector_facts_limit(e);
 	record_strip(node, &e->record);
 	rp_released_strip(node, &e->reach);
 	rp_released_strip(node, &facts->applied);

@@ -82,7 +82,7 @@ void rp_log_append_position(RpLogWriter *writer, const P2pPosition *position);
  * Maximum number of batches in the node's own log that capture has published but not yet flushed.
  * See capture/batch.c.
  */
-#define RP_UNSYNCED_BATCHES 256
+#define RP_UNSYNCED_BATCHES 2048
 
 /*
  * Pass all appended batches to the operating system. Readers can then read the batches, but a crash
@@ -112,6 +112,17 @@ void rp_log_roll_back(RpLogWriter *writer);
  * not grow the file. This may flush the file, so call it when no process waits for this writer.
  */
 void rp_log_prepare(RpLogWriter *writer);
+/*
+ * Begin a new segment if the current one begins at or before seq. Nothing happens unless all is
+ * flushed. A failure is only logged.
+ */
+void rp_log_rotate_after(RpLogWriter *writer, uint64 seq);
+/*
+ * Replace the n placeholders from first_seq on in the own log by these batches, durably. Returns
+ * false, and does nothing, while they are in the last segment. Readers must seek again.
+ */
+bool rp_log_replace(Oid dboid, const P2pOrigin *self, uint64 first_seq, const P2pBlock *batches,
+					int n);
 /*
  * Return the size of a change log on disk, in bytes. Any process may call this. It takes no lock,
  * and reads the sizes of the files.

@@ -5,6 +5,7 @@
  *	  replp2p/<database oid>/log/<node id>.<epoch>/
  *	      <seq, 16 hex digits>.<part, 8 hex digits>   a segment
  *	      unfinished    the next segment of the own log, before it gets its name
+ *	      replacing     a copy of a segment of the own log: log_replace.c
  *	      suspect       a reader has found damage in this log
  *	      kept/         trimmed segments: log_trim.c
  *

@@ -303,10 +303,10 @@ scan_batch(SegmentScan *scan, const uint8 *payload, size_t length)
 	if (!p2p_origin_equal(&batch.origin, scan->origin) ||
 		p2p_cursor_judge(&here->cursor, &batch.span) != P2P_ARRIVAL_NEXT)
 		return P2P_CORRUPT;
-	if (here->has_batch && memcmp(batch.previous_hash, here->cursor.hash, P2P_HASH_SIZE) != 0)
+	if (here->has_batch && !p2p_batch_continues(&batch, &here->cursor))
 		return P2P_CORRUPT;
 
-	p2p_cursor_advance(&here->cursor, &batch.span, batch.hash);
+	p2p_batch_append(&batch, &here->cursor);
 	here->has_batch = true;
 	if (batch.span.final)
 	{

@@ -249,7 +249,7 @@ rp_log_append_batch(RpLogWriter *writer, const P2pBatch *batch, const void *head
 	writer_begin_work(writer);
 	if (!p2p_origin_equal(&batch->origin, &writer->origin) ||
 		p2p_cursor_judge(cursor, &batch->span) != P2P_ARRIVAL_NEXT ||
-		(cursor->started && memcmp(cursor->hash, batch->previous_hash, P2P_HASH_SIZE) != 0))
+		(cursor->started && !p2p_batch_continues(batch, cursor)))
 		elog(ERROR, "batch of seq %llu to %llu, part %u, does not continue change log \"%s\"",
 			 (unsigned long long) batch->span.first_seq, (unsigned long long) batch->span.last_seq,
 			 batch->span.part, writer->folder);
@@ -259,7 +259,7 @@ rp_log_append_batch(RpLogWriter *writer, const P2pBatch *batch, const void *head
 	if (writer->fd < 0)
 		writer_begin_segment(writer, &batch->span);
 	writer_put_record(writer, P2P_LOG_BATCH, header, header_length, body, body_length);
-	p2p_cursor_advance(cursor, &batch->span, batch->hash);
+	p2p_batch_append(batch, cursor);
 	if (writer->segment_stamp == 0)
 		writer->segment_stamp = batch->last_stamp;
 	writer->failed = false;
@@ -600,7 +600,14 @@ writer_rotate_aged(RpLogWriter *writer, const P2pBatch *batch)
 		return;
 	if (!writer->own)
 		rp_log_sync(writer);
-	if (writer->fd >= 0 && !writer->failed && !writer->position_waits && writer->buffered == 0 &&
+	rp_log_rotate_after(writer, PG_UINT64_MAX);
+}
+
+void
+rp_log_rotate_after(RpLogWriter *writer, uint64 seq)
+{
+	if (writer->fd >= 0 && writer->segment.seq <= seq && !writer->failed &&
+		!writer->position_waits && writer->buffered == 0 &&
 		writer->now.length == writer->synced.length)
 		writer_rotate(writer);
 }

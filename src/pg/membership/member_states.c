@@ -31,6 +31,7 @@
 #include "membership/member_states.h"
 #include "node/progress/acks.h"
 #include "node/progress/contacts.h"
+#include "node/progress/leadership.h"
 #include "node/progress/progress.h"
 #include "node/progress/sync_state.h"
 #include "node/status/protocol.h"
@@ -298,6 +299,7 @@ rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService ser
 	TimestampTz now = GetCurrentTimestamp();
 	uint64 known = counter_of(node, RP_SELF);
 	int64 heartbeat_us = (int64) rp_dead_after_s * 1000000 / 4;
+	uint64 limit;
 	bool is_same;
 
 	Assert(rp_worker_is(RP_WORKER_GOSSIP));
@@ -315,6 +317,9 @@ rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService ser
 	state.yields_to = node->progress->yields_to;
 	LWLockRelease(&node->progress->lock);
 	rp_vector_stored(node, &state.stored);
+	/* peers distrust a member that does not deliver what it stores */
+	if ((limit = rp_reserve_limit(node)) != PG_UINT64_MAX)
+		(void) p2p_vector_set(&state.stored, &me->self, limit);
 	rp_vector_oldest(node, &state.oldest);
 	rp_vector_captured(node, &state.ack);
 	ack_limit(node, &state.ack);

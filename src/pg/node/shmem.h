@@ -322,6 +322,8 @@ typedef struct RpShared
 	RpNode nodes[FLEXIBLE_ARRAY_MEMBER];
 } RpShared;
 
+/* The name of *rp_shared in the view pg_shmem_allocations. */
+#define RP_SHMEM_NAME "replp2p"
 extern RpShared *rp_shared; /* NULL unless in shared_preload_libraries */
 
 /* Return entry n of RpShared.nodes, or NULL if no node uses it. n must be less than max_nodes. */

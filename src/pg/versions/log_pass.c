@@ -473,15 +473,29 @@ pass_look(RpLogPass *pass)
 	pass->durable_seq = extent.durable_seq;
 }
 
+/* Return the seq before this node's reserve, or PG_UINT64_MAX if it has none. */
+static uint64
+kept_seq(RpNode *node)
+{
+	RpCaptureProgress capture = rp_capture_progress(node);
+
+	return capture.reserve.last_seq != 0 && capture.reserve.last_seq == capture.led_seq
+			   ? p2p_reserve_kept_seq(&capture.reserve)
+			   : PG_UINT64_MAX;
+}
+
 /* Find out whether the present batch is void. One whose fate is forgotten counts as trimmed. */
 static void
 batch_judge(RpLogPass *pass)
 {
 	const P2pBatch *batch = &pass->batch;
+	P2pFate fate = rp_fate(pass->node, &batch->origin, batch->span.last_seq, batch->tenure);
 
 	pass->item.is_led = batch->tenure != 0;
-	pass->is_void =
-		rp_fate(pass->node, &batch->origin, batch->span.last_seq, batch->tenure) == P2P_FATE_VOID;
+	/* the tables lack a regained transaction, and get it only by a rewind */
+	pass->is_void = fate == P2P_FATE_VOID ||
+					(fate == P2P_FATE_OPEN && pass->slot == RP_SELF &&
+					 batch->span.last_seq > kept_seq(pass->node));
 	if (pass->item.is_led && !pass->is_void && rp_tenure_is_forgotten(pass->node, batch->tenure))
 	{
 		pass->is_void = true;

@@ -21,10 +21,12 @@
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
 #include "access/xlogutils.h"
+#include "catalog/pg_control.h"
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
 #include "server/huge_record.h"
+#include "server/wal_buffers.h"
 #include "wal/wal_read.h"
 
 /* Records of more bytes are huge. The server reads no record of about 1 GB. */
@@ -33,7 +35,7 @@
 #define HEAD_SIZE (4 * BLCKSZ)
 
 static XLogRecPtr read_limit = InvalidXLogRecPtr;
-static bool is_unsure = false; /* the file may not have all WAL up to that limit yet */
+static bool is_unsure = false; /* records before that limit may be incomplete */
 /* Whether rp_wal_page_read() stops at a huge record, and the start of the one that it has met. */
 static bool stops_at_huge = false;
 static XLogRecPtr huge_record = InvalidXLogRecPtr;
@@ -52,16 +54,22 @@ rp_wal_page_read(XLogReaderState *reader, XLogRecPtr page, int required, XLogRec
 {
 	TimeLineID timeline;
 	XLogRecPtr limit = read_limit;
+	XLogRecPtr flushed = GetFlushRecPtr(&timeline);
 	WALReadError error;
 
-	(void) GetFlushRecPtr(&timeline);
 	XLogReadDetermineTimeline(reader, page, required, timeline);
 	if (reader->currTLI != timeline && reader->currTLIValidUntil < limit)
 		limit = reader->currTLIValidUntil;
 	if (page + required > limit)
 		return -1;
-	if (!WALRead(reader, buffer, page, XLOG_BLCKSZ, reader->currTLI, &error))
-		WALReadRaiseError(&error);
+	if (!is_unsure || !rp_wal_buffers_read(page, buffer))
+	{
+		/* after the flush position, the file can have pages from before a crash */
+		if (page + required > (limit = Min(limit, flushed)))
+			return -1;
+		if (!WALRead(reader, buffer, page, XLOG_BLCKSZ, reader->currTLI, &error))
+			WALReadRaiseError(&error);
+	}
 	/* the reader allocates memory for a record only when it has read its second page */
 	if (stops_at_huge && page > target && ((XLogPageHeader) buffer)->xlp_rem_len > LARGEST_RECORD)
 	{
@@ -148,6 +156,15 @@ rp_wal_record_read(XLogReaderState *reader, MemoryContext memory)
 			return true;
 		}
 	}
+}
+
+bool
+rp_wal_record_is_start(XLogReaderState *reader)
+{
+	uint8 kind = XLogRecGetInfo(reader) & ~XLR_INFO_MASK;
+
+	return XLogRecGetRmid(reader) == RM_XLOG_ID &&
+		   (kind == XLOG_CHECKPOINT_SHUTDOWN || kind == XLOG_END_OF_RECOVERY);
 }
 
 /*

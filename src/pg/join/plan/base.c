@@ -21,7 +21,7 @@
  * exists, it also tells which keys that concerns. Then no table has to be compared.
  *
  * A node that rewinds needs no proof. The sponsor has all its transactions but the void ones, and
- * the own change log has these.
+ * the own change log has these. Those that a crash has taken count as changes of the group.
  */
 #include "postgres.h"
 
@@ -466,7 +466,7 @@ voids_read(RpJoin *join, RpBase *base)
 	Search search = {base, CurrentMemoryContext, .base_xid = next_xid};
 
 	base->former = rp_former_read();
-	base->own_seq = rp_chosen_seq(join->node);
+	base->own_seq = rp_kept_seq(join->node);
 	rp_join_known_load(join);
 	tables_make(&search);
 	if (!rp_own_voids_visit(join->node, void_write_add, &search) ||

@@ -10,6 +10,7 @@
 
 #include "node/identity.h"
 #include "node/progress/leadership.h"
+#include "node/progress/pollers.h"
 #include "node/progress/progress.h"
 #include "node/progress/released.h"
 #include "node/progress/sync_state.h"
@@ -146,6 +147,54 @@ rp_chosen_seq(RpNode *node)
 	return seq;
 }
 
+static uint64
+limit_find(RpNode *node, const P2pReserve *reserve)
+{
+	uint64 seq;
+
+	if (reserve->last_seq == 0)
+		return PG_UINT64_MAX;
+	(void) rp_election(node);
+	LWLockAcquire(&node->leadership->lock, LW_SHARED);
+	seq = p2p_reserve_limit(reserve, &node->leadership->outcome.record,
+							&node->members[RP_SELF].origin);
+	LWLockRelease(&node->leadership->lock);
+	return seq;
+}
+
+uint64
+rp_reserve_limit(RpNode *node)
+{
+	P2pReserve reserve = rp_capture_progress(node).reserve;
+
+	return limit_find(node, &reserve);
+}
+
+uint64
+rp_kept_seq(RpNode *node)
+{
+	P2pReserve reserve = rp_capture_progress(node).reserve;
+	uint64 seq = rp_chosen_seq(node);
+	RpOutcome *outcome = rp_outcome(node);
+
+	if (p2p_reserve_is_open(&reserve, &outcome->record))
+		seq = Min(seq, p2p_reserve_kept_seq(&reserve));
+	pfree(outcome);
+	return seq;
+}
+
+/* Capture publishes a reserve together with its seqs, so the limit is read after them. */
+RpLogExtent
+rp_served_extent(RpNode *node, int slot)
+{
+	RpOriginProgress log = rp_origin_progress(node, slot);
+	uint64 limit = slot == RP_SELF ? rp_reserve_limit(node) : PG_UINT64_MAX;
+
+	/* and `opened` after the limit: a reader must not go on in a file with replaced placeholders */
+	return (RpLogExtent) {rp_origin_progress(node, slot).opened,
+						  Min(Max(log.stored_seq, log.written_seq), limit), log.durable_seq};
+}
+
 P2pFate
 rp_fate(RpNode *node, const P2pOrigin *origin, uint64 seq, uint64 tenure)
 {
@@ -203,7 +252,9 @@ election_publish(RpLeadership *shared)
 
 	if (p2p_election_leads(e->state))
 		pg_atomic_write_u64(&shared->lease_until_us, (uint64) e->lease_until_us);
-	pg_atomic_write_u32(&shared->is_alone, e->leads && e->record.config.voters.count == 1);
+	shared->awaits_capture =
+		(e->leads && e->record.config.voters.count == 1) || p2p_elector_is_outrun(e);
+	pg_atomic_write_u64(&shared->early_tenure, p2p_elector_may_send_early(e) ? tenure : 0);
 	return word != before && pg_atomic_exchange_u64(&shared->election, word) != word;
 }
 
@@ -245,7 +296,14 @@ rp_leadership_publish(RpNode *node)
 	if (is_news || (has_grown && e->facts.is_hub))
 		rp_worker_wake(node, RP_WORKER_LEADER);
 	if (is_news)
+	{
+		RpSlotSet self = {0};
+
 		rp_sync_wake();
+		rp_worker_wake(node, RP_WORKER_CAPTURE); /* it may send early */
+		rp_slots_add(&self, RP_SELF);
+		rp_pollers_wake(node, &self); /* a reserve may be settled */
+	}
 	if (is_news || (has_grown && !e->leads))
 		rp_worker_wake(node, RP_WORKER_APPLY);
 	if (is_news || has_grown || rp_majority_is_asked(node))

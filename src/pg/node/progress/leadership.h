@@ -9,6 +9,7 @@
 
 #include "libpq/pqcomm.h"
 
+#include "node/progress/progress.h"
 #include "node/shmem.h"
 #include "support/monotonic.h"
 #include "p2p_spoke_terms.h"
@@ -40,7 +41,8 @@ typedef struct RpLeadership
 	pg_atomic_uint64 election; /* an encoded RpElection; 0 = the record is not loaded */
 	pg_atomic_uint64 lease_until_us;
 	pg_atomic_uint32 wants_worker;
-	pg_atomic_uint32 is_alone; /* this node leads, and is the only voter */
+	pg_atomic_uint64 early_tenure; /* capture may send batches before their flush; or 0 */
+	volatile bool awaits_capture;  /* the next own transaction needs no further vote */
 
 	pg_atomic_uint64 chosen_lsn; /* the commits up to here are chosen; raised by sync/acked.c */
 	pg_atomic_uint64 first_xid;  /* a snapshot with a lower xmax is older than the tenure */
@@ -130,6 +132,12 @@ int rp_leader_slot(RpNode *node, const RpOutcome *outcome);
 bool rp_member_may_count(const RpMember *member, const RpOutcome *outcome);
 /* Return the seq up to which the own transactions are chosen, or taken back. */
 uint64 rp_chosen_seq(RpNode *node);
+/* Return p2p_reserve_limit() of this node. */
+uint64 rp_reserve_limit(RpNode *node);
+/* Return the last own transaction that counts, and is in the tables of a node that rewinds. */
+uint64 rp_kept_seq(RpNode *node);
+/* Return how much of a member's change log peers may read. */
+RpLogExtent rp_served_extent(RpNode *node, int slot);
 /* Return the fate of a transaction whose batch names this tenure, or 0. */
 P2pFate rp_fate(RpNode *node, const P2pOrigin *origin, uint64 seq, uint64 tenure);
 /* Return whether rp_fate() may call void transactions of a tenure chosen. They are stable then. */

@@ -114,5 +114,6 @@ rp_log_extent(RpNode *node, int slot)
 {
 	RpOriginProgress log = rp_origin_progress(node, slot);
 
-	return (RpLogExtent) {log.opened, Max(log.stored_seq, log.written_seq), log.durable_seq};
+	return (RpLogExtent) {log.opened, Max(log.stored_seq, slot == RP_SELF ? 0 : log.written_seq),
+						  log.durable_seq};
 }

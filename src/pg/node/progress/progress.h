@@ -11,6 +11,7 @@
 
 #include "node/shmem.h"
 #include "p2p_awaited.h"
+#include "p2p_reserve.h"
 
 /*
  * Whether conflict resolution on this node still needs data that is already stable. It does while
@@ -29,7 +30,7 @@ typedef struct RpOriginProgress
 {
 	/* Positions in the change log. Capture writes them for this node, gossip for other origins. */
 	uint64 stored_seq;      /* durable, or reproducible from the WAL: capture/batch.c */
-	uint64 written_seq;     /* verified and in the file: peers and apply can read it */
+	uint64 written_seq;     /* verified and in the file; of this node, with early batches */
 	uint32 written_parts;   /* parts written of the large transaction after written_seq */
 	P2pStamp written_stamp; /* of written_seq */
 	uint64 durable_seq;     /* flushed to disk */
@@ -75,6 +76,7 @@ typedef struct RpCaptureProgress
 	uint64 schema_seq;            /* no local transaction after this seq has changed the schema */
 	uint64 led_seq;               /* last local transaction that names a tenure, or 0 */
 	uint64 led_tenure;
+	P2pReserve reserve; /* gossip writes its regained_seq */
 	P2pStamp last_stamp; /* greatest stamp that capture has assigned */
 	P2pStamp own_time;   /* greatest stamp that was taken from this node's own clock */
 	/*
@@ -280,7 +282,7 @@ XLogRecPtr rp_captured_lsn(RpNode *node);
 
 /*
  * Return how much of a member's change log can be read now. This includes batches that are not
- * durable yet, because apply commits from them (wal/batch_note.h).
+ * durable yet, because apply commits from them (wal/batch_note.h), but no early ones of this node.
  */
 RpLogExtent rp_log_extent(RpNode *node, int slot);
 

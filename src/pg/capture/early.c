@@ -1,0 +1,88 @@
+/*
+ * early.c
+ *	  Lets a leader send batches while their commit records are being flushed.
+ *
+ *	  client	insert | flush ............ | wait ............. | return
+ *	  capture		   | sign, send |		| publish
+ *	  voter						 | receive, flush ........ | vote
+ *
+ * Only peers get an early batch. All other processes of this node see it after the flush, and the
+ * election counts it from then on.
+ *
+ * An early batch is repeatable (batch.c), so after a crash capture produces all those again whose
+ * commits are in the WAL. The others are lost here. Recovery ends with a checkpoint record just
+ * where the WAL has broken off. At that record, capture appends a reserve (core/p2p_reserve.c).
+ *
+ * A durable position names the tenure before its first early batch. Another one takes that back
+ * when the node stops leading, or capture exits. So a clean restart gives no reserve.
+ *
+ * A change of our own tables is never early: some of these count even if their transaction is void.
+ *
+ * Called by capture.c and publish.c.
+ */
+#include "postgres.h"
+
+#include "capture/batch.h"
+#include "capture/early.h"
+#include "capture/publish.h"
+#include "node/progress/leadership.h"
+#include "support/crashpoint.h"
+
+void
+rp_early_follow(RpCapture *capture)
+{
+	uint64 tenure = capture->active && capture->protocol >= P2P_PROTOCOL_EARLY_BATCHES
+						? pg_atomic_read_u64(&capture->node->leadership->early_tenure)
+						: 0;
+
+	/* in case that has failed, or a crash came first */
+	rp_log_rotate_after(capture->writer, capture->reserve_seq);
+	if (!capture->started || tenure == capture->early_tenure)
+		return;
+	Assert(capture->body.first_seq == 0 && !capture->appended && !capture->tx.open);
+	capture->early_tenure = tenure;
+	/* a node leads only after its last reserve is settled */
+	if (tenure != 0)
+		capture->reserve_seq = 0;
+	rp_capture_log_flush(capture);
+}
+
+bool
+rp_early_end(RpCapture *capture)
+{
+	/* this worker may have yet to read the crash, or the commits that an earlier one has sent */
+	if (capture->early_tenure == 0 || !capture->has_read_start)
+		return false;
+	capture->early_tenure = 0;
+	rp_capture_log_flush(capture);
+	return true;
+}
+
+bool
+rp_early_may_send(const RpCapture *capture)
+{
+	return capture->early_tenure != 0 && capture->has_read_start && !capture->awaits_flush &&
+		   p2p_reserve_covers(capture->published_seq, capture->seq);
+}
+
+void
+rp_early_server_start(RpCapture *capture)
+{
+	if (capture->early_tenure == 0)
+		return;
+	Assert(!capture->has_read_start);
+	/* the position must be before this record, so that another crash finds the record again */
+	capture->repeatable = false;
+	rp_capture_flush(capture);
+	rp_log_rotate_after(capture->writer, capture->seq);
+	for (int i = 0; i < P2P_RESERVE_SEQS; i++)
+		rp_placeholder_append(capture, capture->early_tenure);
+	RP_CRASH_POINT("capture_after_reserve");
+	capture->reserve_seq = capture->seq;
+	capture->early_tenure = 0;
+	capture->done_lsn = capture->decoding->reader->EndRecPtr;
+	rp_capture_flush(capture);
+	rp_log_rotate_after(capture->writer, capture->reserve_seq);
+	ereport(DEBUG1, errmsg_internal("the reserve of the change log ends at " UINT64_FORMAT,
+									capture->reserve_seq));
+}
