@@ -16,6 +16,7 @@ use lib dirname(__FILE__), dirname(__FILE__) . '/../torture';
 
 use Bench::Beside;
 use Bench::Bytes;
+use Bench::Cloud;
 use Bench::Cluster;
 use Bench::Differences;
 use Bench::Distant;
@@ -51,7 +52,7 @@ my @MEASURES = (
 my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, @Bench::Bytes::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
 	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'further_node', 'placement', 'schema', 'schema_far', 'flow',
 	'large', 'real_schema', 'objects', 'hot_rows', 'beside_deletes', 'beside_bulk', 'distant', 'locks', 'spokes', 'feeds',
-	'feed_refresh', 'feed_tables');
+	'feed_refresh', 'feed_tables', 'cloud');
 
 my @arguments = @ARGV;
 my %option = (
@@ -84,10 +85,11 @@ if ($option{packages})
 	exit 0;
 }
 
-if (($wanted{distant} || $wanted{locks}) && !$option{profile} && (my $why = Torture::Wan::enter($option{work}, @arguments)))
+my @on_network = grep { $wanted{$_} } qw(distant locks cloud);
+if (@on_network && !$option{profile} && (my $why = Torture::Wan::enter($option{work}, @arguments)))
 {
-	print STDERR "the measures distant and locks are left out: $why\n";
-	delete @wanted{qw(distant locks)};
+	print STDERR "the measure $_ is left out: $why\n" foreach @on_network;
+	delete @wanted{@on_network};
 }
 
 $| = 1;
@@ -371,6 +373,14 @@ sub group_distant
 	return group_follow(group_make($system, $count, is_distant => 1, %more), $create // 'SELECT');
 }
 
+# The same, with disks on which a flush can be slow.
+sub group_in_cloud
+{
+	my ($system, $count) = @_;
+	return group_distant($system, $count, \&Bench::Cloud::create, conf => $system->conf . $Bench::Cloud::CONF,
+		environment => { LD_PRELOAD => library('slow_flush'), SLOW_FLUSH => 'slow_disk' });
+}
+
 # An origin, and a cluster for the databases of all shops.
 sub group_for_shops
 {
@@ -516,9 +526,10 @@ sub round_run
 		turn($system, 1, $round, \&group_one_way, [ synchronous => \&Bench::Measures::synchronous ]) if $wanted{synchronous};
 		turn($system, 1, $round, \&group_far, [ synchronous_far => \&Bench::Measures::synchronous ]) if $wanted{synchronous_far};
 	}
-	foreach my $system ($wanted{quorum} ? grep { $_->can('quorum_set') } @order : ())
+	foreach my $system (grep { $_->can('quorum_set') } @order)
 	{
-		turn($system, 2, $round, \&group_one_way, [ quorum => \&Bench::Measures::quorum ]);
+		turn($system, 2, $round, \&group_one_way, [ quorum => \&Bench::Measures::quorum ]) if $wanted{quorum};
+		turn($system, 2, $round, \&group_in_cloud, [ cloud => \&Bench::Cloud::measure ]) if $wanted{cloud};
 	}
 	foreach my $system ($wanted{join} ? @order : ())
 	{

@@ -22,12 +22,12 @@ our $NODES_FOR_ROLES = 16;
 
 our $SMALL_TABLES = join '', map { "CREATE TABLE small_$_ (id int PRIMARY KEY, v text); INSERT INTO small_$_ VALUES (1, 'v');" } 1 .. 500;
 
-# Run a function with the delay, and return how many seconds it has taken.
+# Run a function with the delay, and return how many seconds it has taken. The round trip is optional.
 sub far
 {
-	my ($run) = @_;
+	my ($run, $round_trip_ms) = @_;
 
-	Torture::Wan::lines_set(delay_ms => $ROUND_TRIP_MS / 2);
+	Torture::Wan::lines_set(delay_ms => ($round_trip_ms // $ROUND_TRIP_MS) / 2);
 	my $seconds = eval { timed($run) };
 	Torture::Wan::lines_set();
 	return $seconds // die $@;

@@ -204,7 +204,7 @@ sub commits_count
 	$found->($title, 'parallel', '% of commits', 100 * $parallel / $commits);
 }
 
-# Turn the delay of slow_disk.c on or off. The servers look for the file in their data directory.
+# Turn the delay of slow_disk.c or slow_flush.c on or off. The servers look for the file in their data directory.
 sub disk_set
 {
 	my ($group, $slow) = @_;

@@ -126,6 +126,7 @@ our @SECTIONS = (
 	[ 'Commits that wait for the receiver', map { my $away = $_; map { "synchronous$away, $_" } qw(local on remote_apply) }
 			'', ', 20 ms away' ],
 	[ 'Commits that two of three servers store', 'quorum' ],
+	[ 'Commits in three zones of a cloud', 'cloud, one row', 'cloud, TPC-B, one branch' ],
 	[ 'Compare, repair and come back', (map { "differences, $_" } 'nothing else', 'verify', 'repair', 'verify again'),
 		'restored, by the logs', 'restored, by comparing', map { "further node, $_" } 'by a join', 'pg_basebackup', 'from that backup' ],
 	[ 'Replicas on two of four nodes', map { "placed, $_" } 'select, prepared', 'select, simple', 'update, prepared',
