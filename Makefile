@@ -12,6 +12,7 @@
 #   make check-postgres                                   PostgreSQL's own tests on a node of a group
 #   make check-tools                                      a group under Patroni, pgBackRest, pg_repack and others
 #   make check-apps                                       Django, pg-boss, MediaWiki and Redmine lose their leader
+#   make check-power                                      power cuts of the leader and of all nodes, on loop devices (root)
 #   make check-container                                  containers form a group, and lose their leader (root)
 #   make check-kubernetes                                 the Helm chart, on the cluster that kubectl reaches
 #   make check-cassert                                    the tests on a server built with --enable-cassert
@@ -43,7 +44,7 @@
 
 OURS = check check-long check-newest check-full check-update check-tools check-apps check-postgres check-cassert check-asan check-valgrind coverage matrix demo demo-stop lint deps unit bench \
 	fuzz sim sim-plants sim-terms sim-parallel sim-gossip torture deb dist docs mixed format lint-deps long-deps full-deps compile_commands.json
-OURS += container container-up container-down check-container check-kubernetes
+OURS += container container-up container-down check-container check-kubernetes check-power
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
 
 ifneq ($(ASKED),)
@@ -91,6 +92,10 @@ check-tools:
 
 check-apps:
 	@apps=$$(t/apps/install) && RP_APPS=$$apps JOBS=$(or $(JOBS),1) contrib/dev/check --apps
+
+check-power:
+	@contrib/dev/install-deps e2fsprogs mount
+	@contrib/dev/with-disks contrib/dev/check --power
 
 container:
 	@contrib/container/build
