@@ -18,19 +18,25 @@
  */
 #include "postgres.h"
 
+#include <sched.h>
+
 #include "access/rmgr.h"
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
 #include "storage/lwlock.h"
 
 #include "capture/ahead.h"
+#include "node/progress/progress.h"
 #include "query/catalog.h"
 #include "server/compat_origins.h"
 #include "server/wal_buffers.h"
+#include "support/monotonic.h"
 #include "wal/wal_note.h"
 
 /* Beyond so much unflushed WAL, a large transaction runs, and a flush more does not count. */
 #define MOST_BYTES ((XLogRecPtr) 256 * 1024)
+/* For so long, capture waits for the commit record of a client that has woken it. */
+#define INSERT_US 100
 
 void
 rp_ahead_prepare(void)
@@ -55,6 +61,28 @@ rp_ahead_is_useful(const RpCapture *capture, XLogRecPtr inserted)
 	if (capture->early_tenure != 0)
 		return capture->has_read_start && inserted <= flushed + MOST_BYTES;
 	return capture->started && inserted > flushed && inserted <= flushed + XLOG_BLCKSZ;
+}
+
+/*
+ * The kernel often lets a process run as soon as it is woken, on the processor of the client that
+ * woke it. That client cannot wake capture again until its commit has returned.
+ */
+bool
+rp_ahead_commit_await(const RpCapture *capture)
+{
+	static XLogRecPtr awaited = InvalidXLogRecPtr;
+	static int64 until_us = 0;
+	XLogRecPtr committing = pg_atomic_read_u64(&capture->node->progress->committing_lsn);
+
+	if (capture->commit_end_lsn > committing || capture->appended || capture->body.first_seq != 0)
+		return false;
+	if (committing != awaited)
+		until_us = rp_monotonic_us() + INSERT_US;
+	awaited = committing;
+	if (rp_monotonic_us() >= until_us)
+		return false;
+	(void) sched_yield();
+	return true;
 }
 
 /*

@@ -13,6 +13,8 @@
 void rp_ahead_prepare(void);
 /* Return whether capture should try to read up to `inserted`, the end of the last record. */
 bool rp_ahead_is_useful(const RpCapture *capture, XLogRecPtr inserted);
+/* If a client is about to insert its commit record, let it run. Returns whether to read again. */
+bool rp_ahead_commit_await(const RpCapture *capture);
 /* Wait for the flush of the record that was just read, unless it may be processed earlier. */
 void rp_ahead_record_admit(XLogReaderState *reader);
 /*

@@ -518,8 +518,11 @@ capture_read_ahead(RpCapture *capture)
 
 	if (!rp_ahead_is_useful(capture, limit))
 		return false;
-	rp_wal_read_ahead(limit);
-	capture_read_wal(capture, limit);
+	do
+	{
+		rp_wal_read_ahead(limit = insert_end());
+		capture_read_wal(capture, limit);
+	} while (rp_ahead_commit_await(capture));
 	if (capture->early_tenure != 0)
 		return capture->done_lsn >= awaited;
 	return capture->seq != seq && capture->done_lsn == insert_end();

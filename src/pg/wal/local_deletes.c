@@ -469,7 +469,10 @@ before_commit(void)
 	if (announced.any && announced.raised == NULL)
 		announced_raise(node);
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()) && wakes_capture_early(node))
+	{
+		pg_atomic_write_u64(&node->progress->committing_lsn, GetXLogInsertRecPtr());
 		rp_worker_wake(node, RP_WORKER_CAPTURE);
+	}
 }
 
 /*

@@ -121,6 +121,8 @@ typedef struct RpProgress
 
 	/* The end LSN of the latest commit record of a local transaction. See rp_commit_publish(). */
 	pg_atomic_uint64 commit_lsn;
+	/* A client has woken capture for a commit record that it is about to insert after this LSN. */
+	pg_atomic_uint64 committing_lsn;
 	/*
 	 * Capture sleeps until a commit that ends after this LSN wakes it. PG_UINT64_MAX = capture will
 	 * read the WAL soon without a wakeup. Writer: capture.
