@@ -84,6 +84,8 @@
  * for a millisecond, or for up to replp2p.batch_delay while clients need the processors. A process
  * that waits for capture (wal/barrier.c) sets the latch and ends any rest.
  *
+ * A leader never rests. It sends its batches during the flush, and then waits for that (early.c).
+ *
  * WAL without commits of this database (other databases, running-transactions records) sets no
  * latch. Capture reads it after a timeout of one second, so that the slot does not keep it. After
  * much WAL the timeout is 10 ms, so that most of a large transaction has been read when it
@@ -153,8 +155,8 @@
 #define MUCH_TIMER_MS 10
 /* The WAL of a few small transactions. */
 #define LITTLE_WAL 2048
-#define EARLY_WAL (64 * 1024)
-#define MOST_SINGLES 32
+/* At most so many single transactions wait for later ones. */
+#define MOST_SINGLES (P2P_RESERVE_SEQS / 2)
 /* The shortest rest: a latch has timeouts of whole milliseconds. */
 #define NAP_MIN_US 1000
 /* The rest in a series of schema changes. */
@@ -364,6 +366,8 @@ capture_round(RpCapture *capture)
 				  capture->commits - capture->applied_commits - local_commits);
 	if (capture->seq == seq + 1 && capture->unsynced > 0)
 		p2p_pace_note_cost(&capture->pace, rp_processor_us() - began_us);
+	if (capture->seq != seq)
+		capture->round_transactions = capture->seq - seq;
 	series_note(capture, capture->commits - commits, capture->catalog_commits - catalog_commits);
 	return limit;
 }
@@ -515,6 +519,7 @@ capture_read_ahead(RpCapture *capture)
 		Max(GetFlushRecPtr(NULL), pg_atomic_read_u64(&capture->node->progress->commit_lsn));
 	XLogRecPtr limit = insert_end();
 	uint64 seq = capture->seq;
+	RpGathering gathering = {seq};
 
 	if (!rp_ahead_is_useful(capture, limit))
 		return false;
@@ -522,7 +527,7 @@ capture_read_ahead(RpCapture *capture)
 	{
 		rp_wal_read_ahead(limit = insert_end());
 		capture_read_wal(capture, limit);
-	} while (rp_ahead_commit_await(capture));
+	} while (rp_ahead_commit_await(capture) || rp_early_gather(capture, &gathering));
 	if (capture->early_tenure != 0)
 		return capture->done_lsn >= awaited;
 	return capture->seq != seq && capture->done_lsn == insert_end();
@@ -815,7 +820,7 @@ stays_single(const RpCapture *capture)
 		return false;
 	left = insert_end() - capture->done_lsn;
 	if (capture->early_tenure != 0)
-		return left < EARLY_WAL;
+		return rp_early_signs_each(capture, left);
 	return left > 0 && left < LITTLE_WAL && p2p_pace_is_quiet(&capture->pace, rp_monotonic_us());
 }
 
@@ -834,20 +839,15 @@ batch_is_full(const RpBody *body)
 static void
 commit_seal(RpCapture *capture)
 {
-	bool has_body = capture->body.first_seq != 0;
+	const RpBody *body = &capture->body;
+	/* after a start, each batch has one transaction, as those that the log has lost */
+	bool is_due = body->first_seq != 0 && (!capture->started || batch_is_full(body));
 
-	if (has_body && capture->started && stays_single(capture))
-	{
+	if (body->first_seq != 0 && stays_single(capture))
 		rp_capture_seal(capture);
-		if (capture->repeatable && capture->seq < capture->served_seq + MOST_SINGLES)
-			return;
-	}
-	/* after a start, each batch has one transaction, as those that were lost from the log */
-	else if (has_body ? capture->started && !batch_is_full(&capture->body) &&
-							(!capture->appended || capture->repeatable)
-					  : !capture->appended || capture->repeatable)
-		return;
-	rp_capture_flush(capture);
+	if (is_due || (capture->appended &&
+				   (!capture->repeatable || capture->seq >= capture->served_seq + MOST_SINGLES)))
+		rp_capture_flush(capture);
 }
 
 /* Is it time to write a position without a batch, or to fsync batches that are published? */

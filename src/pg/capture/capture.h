@@ -150,6 +150,7 @@ typedef struct RpCapture
 	XLogRecPtr done_lsn; /* end of the last processed WAL record */
 	XLogRecPtr commit_end_lsn; /* end of the last commit record among them */
 	uint64 commits;         /* number of local and remote commits read by this worker */
+	uint64 round_transactions; /* local ones, in the last round that had any */
 	uint64 applied_commits; /* the remote ones among them, which need no batch */
 	/*
 	 * Monotonic time at which the main loop last finished a round that read commits. It is 0 unless
@@ -201,6 +202,7 @@ typedef struct RpCapture
 	XLogRecPtr started_lsn;   /* the end of the WAL when this worker started */
 	XLogRecPtr synced_lsn;    /* LSN in the last durable position record of the log */
 	int64 synced_us;          /* monotonic time at which a position record was last flushed */
+	int64 sync_us;            /* how long a flush of the log takes: a moving average */
 	int remote_commits;       /* number of remote commits read since the last position record */
 	XLogRecPtr confirmed_lsn; /* confirmed position of the replication slot */
 	int64 confirmed_us;       /* monotonic time at which the slot was last confirmed */

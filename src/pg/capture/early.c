@@ -27,6 +27,17 @@
 #include "capture/publish.h"
 #include "node/progress/leadership.h"
 #include "support/crashpoint.h"
+#include "support/monotonic.h"
+
+/* About the time to seal and sign a small batch. */
+#define SIGN_US 30
+/* So much unread WAL is a backlog, which shared batches remove sooner. */
+#define BACKLOG_BYTES ((uint64) 64 * 1024)
+/* A burst of commits has ended after this pause, or at the latest after the second time. */
+#define PAUSE_US 50
+#define BURST_US 600
+/* After so many commits that came alone, no burst is expected. */
+#define LONE_COMMITS 4
 
 void
 rp_early_follow(RpCapture *capture)
@@ -63,6 +74,39 @@ rp_early_may_send(const RpCapture *capture)
 {
 	return capture->early_tenure != 0 && capture->has_read_start && !capture->awaits_flush &&
 		   p2p_reserve_covers(capture->published_seq, capture->seq);
+}
+
+/* A shared batch waits for two flushes before it leaves: that of the WAL, and that of the log. */
+bool
+rp_early_signs_each(const RpCapture *capture, uint64 unread_bytes)
+{
+	return unread_bytes < BACKLOG_BYTES &&
+		   (int64) capture->round_transactions * SIGN_US < 2 * capture->sync_us;
+}
+
+/*
+ * One vote releases many clients, which then commit again within a fraction of a millisecond. If
+ * the first commit left alone, the voters would be busy with its flush when the others arrive.
+ */
+bool
+rp_early_gather(RpCapture *capture, RpGathering *gathering)
+{
+	static int lone_commits = LONE_COMMITS;
+
+	if (capture->early_tenure == 0 || capture->seq == gathering->seq ||
+		capture->seq == capture->served_seq)
+		return false;
+	gathering->seq = capture->seq;
+	if (capture->seq > rp_chosen_seq(capture->node) + 1)
+		lone_commits = 0;
+	else if (lone_commits < LONE_COMMITS)
+		lone_commits++;
+	if (gathering->began_us == 0)
+		gathering->began_us = rp_monotonic_us();
+	if (lone_commits == LONE_COMMITS || rp_monotonic_us() - gathering->began_us >= BURST_US)
+		return false;
+	pg_usleep(PAUSE_US);
+	return true;
 }
 
 void

@@ -93,6 +93,7 @@ void
 rp_capture_log_flush(RpCapture *capture)
 {
 	RpNode *node = capture->node;
+	int64 began_us;
 
 	Assert(capture->done_lsn >= capture->synced_lsn);
 	rp_ahead_flush_await(capture);
@@ -100,6 +101,7 @@ rp_capture_log_flush(RpCapture *capture)
 	RP_CRASH_POINT("capture_after_append");
 	if (capture->appended)
 		RP_CRASH_POINT("capture_before_sync");
+	began_us = rp_monotonic_us();
 	rp_log_sync(capture->writer);
 	RP_CRASH_POINT("capture_after_sync");
 	pg_atomic_fetch_add_u64(&node->stats->log_syncs, 1);
@@ -107,6 +109,7 @@ rp_capture_log_flush(RpCapture *capture)
 	capture->repeatable = capture->active;
 	capture->synced_lsn = capture->done_lsn;
 	capture->synced_us = rp_monotonic_us();
+	capture->sync_us += (capture->synced_us - began_us - capture->sync_us) / 4;
 	capture->remote_commits = 0;
 	rp_progress_write_begin(node);
 	node->progress->origins[RP_SELF].durable_seq = capture->seq;
