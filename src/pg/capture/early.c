@@ -81,7 +81,7 @@ bool
 rp_early_signs_each(const RpCapture *capture, uint64 unread_bytes)
 {
 	return unread_bytes < BACKLOG_BYTES &&
-		   (int64) capture->round_transactions * SIGN_US < 2 * capture->sync_us;
+		   ((int64) capture->round_transactions - 1) * SIGN_US <= 2 * capture->sync_us;
 }
 
 /*

@@ -40,6 +40,7 @@
 #include "node/workers/worker.h"
 #include "schema/send/outgoing.h"
 #include "server/interrupts.h"
+#include "support/crashpoint.h"
 #include "support/wait.h"
 #include "sync/demand.h"
 #include "wal/wal_note.h"
@@ -237,11 +238,23 @@ rp_leader_xact_event(XactEvent event)
 	}
 }
 
+/* In test builds, keep all processes from writing the WAL, so that a crash loses what follows. */
+static void
+wal_hold(void)
+{
+	if (!RP_CRASH_POINT_IS_ARMED("commit_holds_wal"))
+		return;
+	LWLockAcquire(WALWriteLock, LW_EXCLUSIVE);
+	RP_CRASH_POINT("commit_holds_wal");
+	LWLockRelease(WALWriteLock);
+}
+
 void
 rp_leader_xact_event_last(XactEvent event)
 {
 	if (event == XACT_EVENT_PRE_COMMIT && tenure != 0)
 	{
+		wal_hold();
 		if (synchronous_commit < SYNCHRONOUS_COMMIT_REMOTE_WRITE)
 			rp_commit_level_set("on");
 		rp_wal_note_tenure(tenure);
