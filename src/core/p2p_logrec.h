@@ -74,8 +74,8 @@ typedef struct P2pPosition
 	uint8_t protocol; /* protocol version of the batches that follow */
 	uint64_t led_seq; /* last local transaction that names a tenure, or 0 */
 	uint64_t led_tenure;
-	uint64_t salt; /* random, and the same in the whole log; set by the writer of the log */
-	uint64_t hold; /* P2pHold.seq for the batches that follow */
+	uint64_t salt;         /* random, and the same in the whole log; set by the writer of the log */
+	uint64_t hold;         /* P2pHold.seq for the batches that follow */
 	uint64_t early_tenure; /* the batches that follow may be early, in this tenure; or 0 */
 	uint64_t reserve_seq;  /* P2pReserve.last_seq, or 0 */
 } P2pPosition;

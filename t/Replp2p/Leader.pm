@@ -4,7 +4,7 @@ use strict;
 use warnings;
 use Exporter 'import';
 
-our @EXPORT = qw(leader_set leader_await all_follow all_hosts isolate refusal capture_stop commit_strand void_commit leader_report $LEADER_CONF);
+our @EXPORT = qw(leader_set leader_await all_follow all_hosts isolate refusal capture_stop server_quit commit_strand void_commit leader_report $LEADER_CONF);
 our $LEADER_CONF = "synchronous_standby_names = 'replp2p'\nreplp2p.dead_after = 2\n";
 
 sub leader_report
@@ -88,6 +88,18 @@ sub void_commit
 	return commit_strand($g, $name, $sql);
 }
 
+# Stop a server at once, without letting these stopped processes do anything more.
+sub server_quit
+{
+	my ($g, $name, @stopped) = @_;
+
+	kill 'QUIT', $g->node($name)->{_pid}, @stopped;
+	kill 'CONT', @stopped;
+	$g->wait_until(sub { !-e $g->node($name)->data_dir . '/postmaster.pid' }) or die 'the server runs';
+	$g->node($name)->{_pid} = undef;
+	return;
+}
+
 # Stop the leader's server while a commit waits that no other node has. Return the next leader. In place of
 # SQL, a function can let a client commit, and return that client.
 sub commit_strand
@@ -96,10 +108,7 @@ sub commit_strand
 	my $capture = capture_stop($g, $name);
 	my $client = ref $sql ? $sql->() : $g->psql($name, "BEGIN; $sql; COMMIT;\n");
 	$g->eventually($name, q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep'}) or die 'no commit';
-	kill 'QUIT', $g->node($name)->{_pid}, $capture;
-	kill 'CONT', $capture;
-	$g->wait_until(sub { !-e $g->node($name)->data_dir . '/postmaster.pid' }) or die 'the server runs';
-	$g->node($name)->{_pid} = undef;
+	server_quit($g, $name, $capture);
 	$client->{handle}->finish;
 	return leader_await($g, grep { $_ ne $name } $g->names);
 }

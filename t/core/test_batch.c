@@ -336,7 +336,7 @@ test_batch_unknown_versions_are_told_apart(void **unused)
 	s.bytes[4] = 0;
 	assert_int_equal(p2p_batch_parse(s.bytes, s.length, &found), P2P_BAD_VERSION);
 	s.bytes[4] = p2p_versions.newest;
-	s.bytes[6] = 16;
+	s.bytes[6] = 32;
 	assert_int_equal(p2p_batch_parse(s.bytes, s.length, &found), P2P_BAD_VERSION);
 	s.bytes[6] = 0;
 	s.bytes[7] = 1;
@@ -399,6 +399,30 @@ test_batch_hostile_bytes_do_no_harm(void **unused)
 	hostile_flip(s.bytes, s.length, 5000, read_batch, NULL);
 }
 
+static void
+test_batch_leaves_the_chain_only_within_a_reserve(void **unused)
+{
+	P2pBatch early = {.span = {41, 41, .final = true}, .tenure = 7, .hash = {41}};
+	P2pBatch next = {.span = {42, 42, .final = true}, .tenure = 7, .previous_hash = {41}};
+	P2pCursor cursor = {0};
+
+	(void) unused;
+	p2p_batch_append(&early, &cursor);
+	assert_true(p2p_batch_continues(&next, &cursor));
+	next.previous_hash[0] = 0;
+	assert_false(p2p_batch_continues(&next, &cursor));
+	next.is_placeholder = true;
+	assert_true(p2p_batch_continues(&next, &cursor));
+	next.tenure = 8;
+	assert_false(p2p_batch_continues(&next, &cursor));
+
+	next.tenure = 7;
+	next.hash[0] = 42;
+	p2p_batch_append(&next, &cursor);
+	assert_false(p2p_batch_continues(&next, &cursor));
+	assert_true(p2p_batch_continues(&early, &cursor));
+}
+
 static int
 crypto_setup(void **unused)
 {
@@ -423,6 +447,7 @@ main(void)
 		cmocka_unit_test(test_batch_unknown_versions_are_told_apart),
 		cmocka_unit_test(test_batch_largest_header_fits_and_one_byte_less_does_not),
 		cmocka_unit_test(test_batch_hostile_bytes_do_no_harm),
+		cmocka_unit_test(test_batch_leaves_the_chain_only_within_a_reserve),
 	};
 
 	return cmocka_run_group_tests(tests, crypto_setup, NULL);

@@ -154,6 +154,8 @@ write_position(uint8_t memory[P2P_POSITION_MAX_SIZE], uint32_t n, P2pPosition *p
 	position->led_tenure = UINT64_MAX - 1;
 	position->salt = UINT64_MAX - 2;
 	position->hold = n == P2P_MAX_MEMBERS ? UINT64_MAX - 3 : 0;
+	position->early_tenure = n == P2P_MAX_MEMBERS ? UINT64_MAX - 4 : 0;
+	position->reserve_seq = n == P2P_MAX_MEMBERS ? UINT64_MAX - 5 : 0;
 	for (uint32_t i = 0; i < n; i++)
 		assert_true(
 			p2p_vector_set(&position->vector, &(P2pOrigin) {{{(uint8_t) i}}, 1}, UINT64_MAX - i));
@@ -182,6 +184,8 @@ test_logrec_position_round_trips(void **unused)
 	assert_int_equal(found.protocol, 3);
 	assert_true(found.salt == position.salt && found.hold == position.hold);
 	assert_true(found.led_seq == position.led_seq && found.led_tenure == position.led_tenure);
+	assert_true(found.early_tenure == position.early_tenure);
+	assert_true(found.reserve_seq == position.reserve_seq);
 	assert_true(p2p_vector_equal(&found.vector, &position.vector));
 }
 

@@ -303,7 +303,8 @@ group_init(Group *g, int n)
 	}
 }
 
-/* Return whether clients can use a node. The end of its log is kept for admissions and a reserve. */
+/* Return whether clients can use a node. The end of its log is kept for admissions and a reserve.
+ */
 static bool
 has_room(const Group *g, int i)
 {

@@ -29,7 +29,8 @@ typedef enum Event
 	EVENTS
 } Event;
 
-static const char *const names[] = {"exchange", "request", "pull", "regain", "stand", "write", "flush", "crash"};
+static const char *const names[] = {"exchange", "request", "pull",  "regain",
+									"stand",    "write",   "flush", "crash"};
 
 typedef struct State
 {

@@ -146,7 +146,9 @@ node_act(int i)
 	while (one_in(2) && node_flush(g, i))
 		;
 	node_work(g, i);
-	if (one_in(g->nodes[i].e.asks || g->nodes[i].e.gives_up_us != 0 || g->nodes[i].unflushed > 0 ? 8 : 80))
+	if (one_in(g->nodes[i].e.asks || g->nodes[i].e.gives_up_us != 0 || g->nodes[i].unflushed > 0
+				   ? 8
+				   : 80))
 		node_crash(g, i);
 	if (g->nodes[i].unflushed > 0 && one_in(16))
 		power_cut();

@@ -147,11 +147,11 @@ typedef struct RpCapture
 	uint64 early_tenure; /* its transactions may be sent before the flush (early.c); or 0 */
 	uint64 reserve_seq;  /* the end of the last reserve, or 0 */
 
-	XLogRecPtr done_lsn; /* end of the last processed WAL record */
+	XLogRecPtr done_lsn;       /* end of the last processed WAL record */
 	XLogRecPtr commit_end_lsn; /* end of the last commit record among them */
-	uint64 commits;         /* number of local and remote commits read by this worker */
+	uint64 commits;            /* number of local and remote commits read by this worker */
 	uint64 round_transactions; /* local ones, in the last round that had any */
-	uint64 applied_commits; /* the remote ones among them, which need no batch */
+	uint64 applied_commits;    /* the remote ones among them, which need no batch */
 	/*
 	 * Monotonic time at which the main loop last finished a round that read commits. It is 0 unless
 	 * all commits of that round changed system catalogs.

@@ -18,7 +18,8 @@ typedef struct RpGathering
 
 /* Begin or stop sending early, as the election says. Call this between two rounds. */
 void rp_early_follow(RpCapture *capture);
-/* Stop sending early, so that the next start needs no reserve. Returns whether the log was flushed. */
+/* Stop sending early, so that the next start needs no reserve. Returns whether the log was flushed.
+ */
 bool rp_early_end(RpCapture *capture);
 /* Return whether the appended batches, which are repeatable, may be sent before the flush. */
 bool rp_early_may_send(const RpCapture *capture);

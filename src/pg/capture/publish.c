@@ -162,8 +162,9 @@ pending_add(RpCapture *capture, uint64 xid)
 			capture->pending =
 				repalloc_huge(capture->pending, capture->max_pending * sizeof(RpPendingVersion));
 	}
-	capture->pending[capture->npending++] = (RpPendingVersion) {
-		xid, capture->seq, capture->stamp, reader->ReadRecPtr, reader->EndRecPtr};
+	capture->pending[capture->npending++] =
+		(RpPendingVersion) {xid, capture->seq, capture->stamp, reader->ReadRecPtr,
+							reader->EndRecPtr};
 }
 
 void

@@ -65,8 +65,8 @@
 /* What this node knows from each member. */
 typedef struct Told
 {
-	bool is_equal; /* it has the same transactions of this node, as far as it has any */
-	int64 ask_us;  /* monotonic; it is not asked before, unless an operator waits */
+	bool is_equal;   /* it has the same transactions of this node, as far as it has any */
+	int64 ask_us;    /* monotonic; it is not asked before, unless an operator waits */
 	int64 regain_us; /* when it was last asked for early batches */
 } Told;
 

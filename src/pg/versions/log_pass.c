@@ -493,9 +493,8 @@ batch_judge(RpLogPass *pass)
 
 	pass->item.is_led = batch->tenure != 0;
 	/* the tables lack a regained transaction, and get it only by a rewind */
-	pass->is_void = fate == P2P_FATE_VOID ||
-					(fate == P2P_FATE_OPEN && pass->slot == RP_SELF &&
-					 batch->span.last_seq > kept_seq(pass->node));
+	pass->is_void = fate == P2P_FATE_VOID || (fate == P2P_FATE_OPEN && pass->slot == RP_SELF &&
+											  batch->span.last_seq > kept_seq(pass->node));
 	if (pass->item.is_led && !pass->is_void && rp_tenure_is_forgotten(pass->node, batch->tenure))
 	{
 		pass->is_void = true;

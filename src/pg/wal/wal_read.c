@@ -62,7 +62,14 @@ rp_wal_page_read(XLogReaderState *reader, XLogRecPtr page, int required, XLogRec
 		limit = reader->currTLIValidUntil;
 	if (page + required > limit)
 		return -1;
-	if (!is_unsure || !rp_wal_buffers_read(page, buffer))
+	if (is_unsure && rp_wal_buffers_read(page, buffer))
+	{
+		/* the reader notes the segment of this page, and WALRead() would take the open file for it
+		 */
+		if (reader->seg.ws_file >= 0 && !XLByteInSeg(page, reader->seg.ws_segno, wal_segment_size))
+			wal_segment_close(reader);
+	}
+	else
 	{
 		/* after the flush position, the file can have pages from before a crash */
 		if (page + required > (limit = Min(limit, flushed)))

@@ -48,7 +48,8 @@ bool rp_wal_record_read(XLogReaderState *reader, MemoryContext memory);
 	"If another server runs as this node, run DROP EXTENSION replp2p here. " \
 	"Otherwise call replp2p.rejoin(). It sends the writes that only this node has, or keeps " \
 	"them in replp2p.conflicts."
-/* Return whether the current record ends a shutdown or a recovery: a start of the server follows. */
+/* Return whether the current record ends a shutdown or a recovery: a start of the server follows.
+ */
 bool rp_wal_record_is_start(XLogReaderState *reader);
 
 #endif /* RP_WALREAD_H */
