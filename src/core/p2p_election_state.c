@@ -15,6 +15,9 @@
  *	  ENDING			 end the sessions of the tenure, and wait until their commits are captured
  *	  VOID				 give the tables the rows of the group
  *
+ * PAUSING also waits until a crash would leave no reserve (p2p_reserve.c). Only a later tenure
+ * settles a reserve, and none follows if the leader is switched off.
+ *
  * A commit that waits for a majority becomes visible when its session ends, or the server restarts.
  * That is why a former leader hides its tables until it knows the fate of its last commit.
  */

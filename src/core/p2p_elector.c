@@ -7,7 +7,6 @@
 #include "p2p_elector.h"
 
 #include "p2p_awaited.h"
-#include "p2p_election_state.h"
 
 P2pFate
 p2p_fate(const P2pTermRecord *record, const P2pOrigin *origin, uint64_t seq, uint64_t tenure)
@@ -111,7 +110,7 @@ p2p_elector_may_send_early(const P2pElector *e)
 {
 	const P2pConfiguration *config = &e->record.config;
 
-	return p2p_election_leads(e->state) && config->voters.count > 1 &&
+	return e->state == P2P_ELECTION_LEADING && config->voters.count > 1 &&
 		   config->voids.count < P2P_MAX_VOIDS - P2P_MAX_VOIDS / 4;
 }
 

@@ -89,14 +89,18 @@ has_more(const P2pTermPeer *a, const P2pTermPeer *b)
 	return a->term != b->term ? a->term > b->term : a->length > b->length;
 }
 
-/* Return whether a member can have a chosen transaction that this node lacks. */
+/*
+ * Return whether a member can have a chosen transaction that this node lacks. A crash takes only
+ * early batches from a leader. If it lacks more, its disk has gone back to an older state.
+ */
 static bool
 has_more_chosen(const P2pElector *e, const P2pTermPeer *peer)
 {
+	const P2pReserve *reserve = &e->facts.reserve;
 	P2pTermPeer me = own(e);
 
-	return has_more(peer, &me) &&
-		   !(peer->term == me.term && p2p_origin_equal(&e->record.config.leader, &e->self));
+	return has_more(peer, &me) && !(peer->term == me.term && me.tenure == reserve->tenure &&
+									peer->length < reserve->last_seq);
 }
 
 static uint64_t

@@ -8,7 +8,10 @@
  * commit records. A client may wake capture before it inserts its record, or not at all. Capture
  * and gossip each find a position, and report it in a later step.
  *
- *	  - The peer gets no commit that a crash of the origin could remove.
+ * The search runs a second time for a leader, which sends up to one commit before its flush.
+ *
+ *	  - The peer gets no commit that a crash of the origin could remove, except in the reserve.
+ *	  - No commit counts as captured or acknowledged before it is flushed.
  *	  - A commit with replicated changes returns only if the peer stores it.
  *	  - When nothing can happen any more, all commits have returned.
  *
@@ -24,6 +27,7 @@
 #include "seen.h"
 
 #define CLIENTS 2
+#define RESERVE 1
 
 typedef enum Plant
 {
@@ -32,11 +36,14 @@ typedef enum Plant
 	TRUSTS_FLUSH,    /* a report covers commits that capture has not read */
 	MISSES_FLUSH,    /* the sync worker does not look at the WAL again after it begins to listen */
 	LOOKS_ONCE,      /* it sets no timer for a commit that is not in the queue yet */
+	SENDS_ALL,       /* a leader sends more than its reserve covers */
+	COUNTS_SENT,     /* it counts a commit as captured when it has sent it */
 	N_PLANTS
 } Plant;
 
-static const char *const plant_names[N_PLANTS] = {"nothing", "publishes_early", "trusts_flush",
-												  "misses_flush", "looks_once"};
+static const char *const plant_names[N_PLANTS] = {"nothing",      "publishes_early", "trusts_flush",
+												  "misses_flush", "looks_once",      "sends_all",
+												  "counts_sent"};
 
 enum
 {
@@ -54,7 +61,8 @@ typedef struct State
 	uint8_t inserted, written, flushed;
 
 	bool capture_is_woken, capture_has_read;
-	uint8_t read, captured;
+	bool leads;
+	uint8_t read, sent, captured;
 	uint8_t stored, acked; /* on the peer, and as the origin knows it */
 	uint8_t found[REPORTERS];
 	uint8_t reported;
@@ -152,7 +160,22 @@ capture_read(State *s, int i)
 		return false;
 	s->capture_is_woken = false;
 	s->capture_has_read = true;
-	s->read = s->written;
+	s->read = s->inserted;
+	return true;
+}
+
+/* Send what capture has read. It then waits for the flush, and may read on. */
+static bool
+capture_send(State *s, int i)
+{
+	if (i != 0 || !s->leads || !s->capture_has_read ||
+		(s->read > s->flushed + RESERVE && model_plant != SENDS_ALL))
+		return false;
+	s->sent = s->read;
+	s->capture_has_read = false;
+	s->captured = s->read < s->flushed || model_plant == COUNTS_SENT ? s->read : s->flushed;
+	s->found[CAPTURE] = reach(s);
+	s->capture_is_woken |= s->captured < s->read;
 	return true;
 }
 
@@ -162,7 +185,7 @@ capture_publish(State *s, int i)
 	if (i != 0 || !s->capture_has_read || (s->read > s->flushed && model_plant != PUBLISHES_EARLY))
 		return false;
 	s->capture_has_read = false;
-	s->captured = s->read;
+	s->sent = s->captured = s->read;
 	s->found[CAPTURE] = reach(s);
 	return true;
 }
@@ -170,7 +193,7 @@ capture_publish(State *s, int i)
 static bool
 peer_store(State *s, int i)
 {
-	s->stored = s->captured;
+	s->stored = s->sent;
 	return i == 0;
 }
 
@@ -236,7 +259,7 @@ static const struct
 	{"write", wal_write},    {"flush", wal_flush},         {"enqueue", enqueue},
 	{"read", capture_read},  {"publish", capture_publish}, {"store", peer_store},
 	{"ack", ack_hear},       {"report", report},           {"look", sync_look},
-	{"listen", sync_listen}, {"timer", sync_timer},
+	{"listen", sync_listen}, {"timer", sync_timer},        {"send", capture_send},
 };
 
 static bool
@@ -246,8 +269,10 @@ explore(const State *s, int depth)
 
 	if (!seen_is_new(s, sizeof *s))
 		return true;
-	if (s->stored > s->flushed)
+	if (s->stored > s->flushed + (s->leads ? RESERVE : 0))
 		return model_wrong("the peer has a commit that is not durable", depth);
+	if (s->captured > s->flushed || s->reported > s->flushed)
+		return model_wrong("a commit counts before its flush", depth);
 	if ((s->has_changes & ((2 << s->reported) - 1)) >> (s->stored + 1) != 0)
 		return model_wrong("a commit returns that the peer lacks", depth);
 	for (size_t k = 0; k < sizeof events / sizeof events[0] * CLIENTS; k++)
@@ -275,6 +300,8 @@ all_right(void)
 	start.sync_is_woken = true;
 	seen_clear();
 	right = explore(&start, 0);
+	start.leads = true;
+	right = right && explore(&start, 0);
 	if (model_plant == NOTHING)
 		printf("the way of a commit: %zu states: %s\n", seen_count(), right ? "right" : "WRONG");
 	return right;

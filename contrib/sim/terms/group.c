@@ -198,8 +198,6 @@ node_leave(Group *g, int i)
 	node->e.is_dirty = false;
 	if (p2p_vector_get(&node->disk.config.cuts, &node->e.self) > own_limit(node))
 		g->wrong = "a node has voted for a cut that it lacks";
-	if (node->unflushed == 0 && !p2p_election_leads(node->e.state))
-		node->early_tenure = 0;
 	while (node->visible < node->stored[i] &&
 		   fate_at(g, i, i, node->visible + 1) == P2P_FATE_CHOSEN)
 		show(g, i, ++node->visible);
@@ -315,6 +313,19 @@ has_room(const Group *g, int i)
 }
 
 void
+node_capture(Group *g, int i)
+{
+	Node *node = &g->nodes[i];
+	bool is_early = p2p_elector_may_send_early(&node->e) && g->sends_early &&
+					(node->early_tenure != 0 || has_room(g, i));
+	uint64_t tenure = is_early ? node->e.record.config.tenure : 0;
+
+	if (tenure != node->early_tenure)
+		flush_all(g, i);
+	node->early_tenure = tenure;
+}
+
+void
 node_work(Group *g, int i)
 {
 	Node *node = &g->nodes[i];
@@ -322,11 +333,9 @@ node_work(Group *g, int i)
 
 	if (e->state == P2P_ELECTION_ENDING)
 		node->visible = node->stored[i];
-	if (!node->is_writing && node->unflushed == 0 && e->state != P2P_ELECTION_VOID)
+	if (!node->is_writing && node->early_tenure == 0 && e->state != P2P_ELECTION_VOID)
 		p2p_election_state_done(e, e->state_changes);
 	p2p_terms_step(e);
-	if (p2p_elector_may_send_early(e) && node->unflushed == 0 && g->sends_early && has_room(g, i))
-		node->early_tenure = e->record.config.tenure;
 	if (e->state == P2P_ELECTION_PREPARING && e->facts.obstacle != P2P_CAN_LEAD)
 		g->wrong = "a node with an obstacle is about to lead";
 	node_leave(g, i);
@@ -617,6 +626,7 @@ group_round(Group *g)
 		if (g->nodes[i].is_writing)
 			client_write(g, i);
 		flush_all(g, i);
+		node_capture(g, i);
 		for (int other = 0; other < g->n; other++)
 		{
 			for (int o = 0; o < g->n; o++)

@@ -90,6 +90,8 @@ void node_leave(Group *g, int i);
 
 /* Let a node act on the time, and do the task of its election state. */
 void node_work(Group *g, int i);
+/* Let a node begin or stop sending early, as its election state says. */
+void node_capture(Group *g, int i);
 /* Let a node lose its memory, and what it has not flushed. */
 void node_crash(Group *g, int i);
 /* Flush the first own transaction that is not flushed. Returns false if there is none. */

@@ -92,6 +92,7 @@ settle(Group *g)
 		g->nodes[i].e.bound_until_us = 0;
 		g->nodes[i].e.eligible_us = INT64_MAX / 2;
 		node_apply(g, i);
+		node_capture(g, i);
 		node_work(g, i);
 		node_work(g, i);
 		client_read(g, i);

@@ -143,6 +143,8 @@ node_act(int i)
 	}
 	if (one_in(2))
 		node_apply(g, i);
+	if (one_in(2))
+		node_capture(g, i);
 	while (one_in(2) && node_flush(g, i))
 		;
 	node_work(g, i);

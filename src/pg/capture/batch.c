@@ -9,7 +9,7 @@
  * that ended with seq 40, and this node's signature. Capture appends the batch, flushes the log,
  * and publishes seq 43. Now other nodes can pull the three transactions.
  *
- * Called by decode.c and spool.c (inside decoding callbacks), by capture.c and by publish.c.
+ * Called by decode.c and spool.c (inside decoding callbacks), and by capture.c.
  *
  * The body collects whole transactions. Capture seals it
  *
@@ -462,6 +462,13 @@ rp_capture_seal(RpCapture *capture)
 	span.final = true;
 	batch_append(capture, span, body->last_stamp, &body->deps);
 	rp_body_reset(capture, &capture->body);
+}
+
+void
+rp_capture_flush(RpCapture *capture)
+{
+	rp_capture_seal(capture);
+	rp_capture_write(capture);
 }
 
 void

@@ -62,6 +62,8 @@ void rp_transaction_commit(RpCapture *capture);
  * and empty the body. Does nothing if the body is empty. No transaction may be open.
  */
 void rp_capture_seal(RpCapture *capture);
+/* Seal the body, and call rp_capture_write(). */
+void rp_capture_flush(RpCapture *capture);
 /* Append an empty transaction of a tenure, as a batch of its own (core/p2p_reserve.c). */
 void rp_placeholder_append(RpCapture *capture, uint64 tenure);
 

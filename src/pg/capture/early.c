@@ -18,7 +18,7 @@
  *
  * A change of our own tables is never early: some of these count even if their transaction is void.
  *
- * Called by capture.c and publish.c.
+ * Called by capture.c. publish.c sends the batches.
  */
 #include "postgres.h"
 
@@ -26,7 +26,6 @@
 #include "capture/early.h"
 #include "capture/publish.h"
 #include "node/progress/leadership.h"
-#include "support/crashpoint.h"
 #include "support/monotonic.h"
 
 /* About the time to seal and sign a small batch. */
@@ -67,13 +66,6 @@ rp_early_end(RpCapture *capture)
 	capture->early_tenure = 0;
 	rp_capture_log_flush(capture);
 	return true;
-}
-
-bool
-rp_early_may_send(const RpCapture *capture)
-{
-	return capture->early_tenure != 0 && capture->has_read_start && !capture->awaits_flush &&
-		   p2p_reserve_covers(capture->published_seq, capture->seq);
 }
 
 /* A shared batch waits for two flushes before it leaves: that of the WAL, and that of the log. */
@@ -121,12 +113,9 @@ rp_early_server_start(RpCapture *capture)
 	rp_log_rotate_after(capture->writer, capture->seq);
 	for (int i = 0; i < P2P_RESERVE_SEQS; i++)
 		rp_placeholder_append(capture, capture->early_tenure);
-	RP_CRASH_POINT("capture_after_reserve");
 	capture->reserve_seq = capture->seq;
 	capture->early_tenure = 0;
 	capture->done_lsn = capture->decoding->reader->EndRecPtr;
 	rp_capture_flush(capture);
 	rp_log_rotate_after(capture->writer, capture->reserve_seq);
-	ereport(DEBUG1, errmsg_internal("the reserve of the change log ends at " UINT64_FORMAT,
-									capture->reserve_seq));
 }

@@ -21,8 +21,6 @@ void rp_early_follow(RpCapture *capture);
 /* Stop sending early, so that the next start needs no reserve. Returns whether the log was flushed.
  */
 bool rp_early_end(RpCapture *capture);
-/* Return whether the appended batches, which are repeatable, may be sent before the flush. */
-bool rp_early_may_send(const RpCapture *capture);
 /*
  * Return whether a transaction should get a batch of its own, so that it can be early. So many
  * bytes of WAL are not read yet.

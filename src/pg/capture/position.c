@@ -95,7 +95,7 @@ typedef struct RefillEntry
 static RpCapture *reading = NULL;
 
 static void members_load(RpNode *node);
-static void log_end_publish(RpNode *node, uint64 seq);
+static void log_end_publish(RpNode *node, const RpLogEnd *end);
 static void plugin_allow(void);
 static void slot_acquire(RpCapture *capture, const char *name, bool log_is_empty);
 static void former_slot_drop(const char *name);
@@ -137,7 +137,7 @@ rp_capture_open(RpCapture *capture)
 	capture->writer = rp_log_open_writer(capture->node->dboid, &capture->identity.self, true, &end);
 	capture->cursor = end.cursor;
 	capture->oldest_seq = end.oldest_seq;
-	log_end_publish(capture->node, end.cursor.seq);
+	log_end_publish(capture->node, &end);
 	slot_acquire(capture, name, !end.has_position);
 	position_restore(capture, &end);
 	wal_check(capture);
@@ -161,8 +161,9 @@ rp_capture_open(RpCapture *capture)
  * that (versions/own_log.c).
  */
 static void
-log_end_publish(RpNode *node, uint64 seq)
+log_end_publish(RpNode *node, const RpLogEnd *end)
 {
+	uint64 seq = end->cursor.seq;
 	RpOriginProgress *progress = &node->progress->origins[RP_SELF];
 
 	rp_progress_write_begin(node);
@@ -170,6 +171,7 @@ log_end_publish(RpNode *node, uint64 seq)
 	progress->stored_seq = Min(progress->stored_seq, seq);
 	progress->written_seq = Min(progress->written_seq, seq);
 	progress->durable_seq = seq;
+	node->progress->capture.sends_early = end->position.early_tenure != 0;
 	rp_progress_write_end(node);
 }
 

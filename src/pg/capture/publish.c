@@ -2,7 +2,7 @@
  * publish.c
  *	  Makes the batches that capture has appended durable, and known to peers and other processes.
  *
- * Order of the steps in rp_capture_flush(). Each step relies on the one before it:
+ * Order of the steps in rp_capture_write(). Each step relies on the one before it:
  *
  *	 1. Wait for the flush of the WAL.
  *	 2. Write the batches, and a position record after them. Fsync the log.
@@ -28,8 +28,6 @@
 #include "access/xlog.h"
 
 #include "capture/ahead.h"
-#include "capture/batch.h"
-#include "capture/early.h"
 #include "capture/publish.h"
 #include "node/progress/acks.h"
 #include "node/progress/contacts.h"
@@ -54,19 +52,26 @@ static void publish_vectors(RpCapture *capture, XLogRecPtr lsn);
 static bool publish_self(RpCapture *capture, size_t n);
 static void awaited_add(RpCapture *capture, size_t n);
 
+/* Return whether the appended batches, which are repeatable, may be sent before the flush. */
+static bool
+may_send_early(const RpCapture *capture)
+{
+	return capture->early_tenure != 0 && capture->has_read_start && !capture->awaits_flush &&
+		   p2p_reserve_covers(capture->published_seq, capture->seq);
+}
+
 void
-rp_capture_flush(RpCapture *capture)
+rp_capture_write(RpCapture *capture)
 {
 	MemoryContext old = MemoryContextSwitchTo(capture->step_memory);
 
-	rp_capture_seal(capture);
 	Assert(capture->cursor.seq == capture->seq && capture->cursor.parts == 0);
 	if (capture->appended && capture->repeatable)
 	{
 		Assert(capture->unsynced <= RP_UNSYNCED_BATCHES);
 		rp_log_write(capture->writer);
 		RP_CRASH_POINT("capture_after_write");
-		if (!rp_early_may_send(capture))
+		if (!may_send_early(capture))
 			rp_ahead_flush_await(capture);
 	}
 	else
@@ -113,6 +118,7 @@ rp_capture_log_flush(RpCapture *capture)
 	capture->remote_commits = 0;
 	rp_progress_write_begin(node);
 	node->progress->origins[RP_SELF].durable_seq = capture->seq;
+	node->progress->capture.sends_early = capture->early_tenure != 0;
 	rp_progress_write_end(node);
 }
 

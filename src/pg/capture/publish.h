@@ -10,12 +10,12 @@
 #include "capture/capture.h"
 
 /*
- * Seal the body, write the batches to the change log, let peers read them, and publish them.
+ * Write the appended batches to the change log, let peers read them, and publish them.
  *
  * The log is flushed to disk first, unless decoding the WAL again would give the same bytes
  * (RpCapture.repeatable). So is the WAL, unless the batches are early (early.c).
  */
-void rp_capture_flush(RpCapture *capture);
+void rp_capture_write(RpCapture *capture);
 /*
  * Append a position record to the change log, and flush the log to disk. After a crash, capture
  * continues from the last such record. The log must not end with a part of an unfinished
@@ -29,7 +29,7 @@ void rp_capture_log_flush(RpCapture *capture);
 bool rp_capture_log_flush_is_due(const RpCapture *capture);
 /*
  * Publish capture's progress in shared memory as far as the WAL is flushed, and wake the processes
- * that wait for it. No transaction may be waiting for rp_capture_flush().
+ * that wait for it. No transaction may be waiting for rp_capture_write().
  */
 void rp_capture_publish(RpCapture *capture);
 /* Remember the local transaction that decoding has just finished, until it is published. */

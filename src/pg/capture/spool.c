@@ -46,7 +46,6 @@
 
 #include "capture/batch.h"
 #include "capture/capture.h"
-#include "capture/publish.h"
 #include "capture/spool.h"
 #include "support/crashpoint.h"
 #include "support/directory.h"

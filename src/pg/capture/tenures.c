@@ -12,7 +12,7 @@
 
 #include "access/xact.h"
 
-#include "capture/publish.h"
+#include "capture/batch.h"
 #include "capture/tenures.h"
 #include "support/hash_table.h"
 #include "versions/xid_versions.h"

@@ -16,7 +16,6 @@
 #include "node/progress/pollers.h"
 #include "node/progress/progress.h"
 #include "node/workers/worker.h"
-#include "support/crashpoint.h"
 
 /*
  * Set *end to the place in the own log before the first placeholder of the reserve, and publish
@@ -96,7 +95,6 @@ rp_regain_store(RpNode *node, const RpIdentity *me, const StringInfoData *reply)
 	}
 	if (n == 0 || !rp_log_replace(node->dboid, &me->self, end.seq - n + 1, batches, n))
 		return true;
-	RP_CRASH_POINT("gossip_after_regain");
 	rp_progress_write_begin(node);
 	node->progress->origins[RP_SELF].opened++;
 	rp_progress_write_end(node);

@@ -14,7 +14,7 @@
 
 /*
  * Return the seq after which this node wants its own batches from members, or PG_UINT64_MAX if it
- * wants none. Capture must have read the WAL up to the crash.
+ * wants none.
  */
 uint64 rp_regain_wanted_after(RpNode *node, const RpIdentity *me);
 

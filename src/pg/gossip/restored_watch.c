@@ -117,7 +117,7 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 	bool is_ahead;
 	int slot;
 
-	if (question.link != NULL)
+	if (question.link != NULL || (!is_asked && regain_begin(node, me)))
 		return !is_asked;
 	if (rp_node_has_fault(node, RP_FAULT_RESTORED) || (!is_asked && rp_rival_may_run(node)) ||
 		(is_asked && question.decided == decided && question.is_answered))
@@ -130,8 +130,6 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 	own_seq = node->progress->origins[RP_SELF].written_seq;
 	opened = node->progress->origins[RP_SELF].opened;
 	LWLockRelease(&node->progress->lock);
-	if (captured_lsn != InvalidXLogRecPtr && regain_begin(node, me))
-		return !is_asked;
 	if (opened != opening.opened)
 		opening_note(node, opened);
 	for (int i = 0; is_asked && i < RP_MAX_MEMBERS; i++)
@@ -262,7 +260,7 @@ member_choose(RpNode *node, const RpIdentity *me, uint64 own_seq, bool is_asked,
 static bool
 regain_begin(RpNode *node, const RpIdentity *me)
 {
-	uint64 after_seq = rp_regain_wanted_after(node, me);
+	uint64 after_seq = rp_node_faults(node) == 0 ? rp_regain_wanted_after(node, me) : PG_UINT64_MAX;
 	int found = -1;
 
 	for (int slot = RP_SELF + 1; slot < node->nmembers && after_seq != PG_UINT64_MAX; slot++)
@@ -356,7 +354,7 @@ reply_judge(RpNode *node, const RpIdentity *me)
 
 	if (question.regains)
 	{
-		if (!rp_regain_store(node, me, &question.link->reply))
+		if (!rp_regain_store(node, me, &question.link->reply) && !rp_rival_may_run(node))
 			rp_node_restored_found(node, rp_member_name(node, question.slot));
 	}
 	else if (rp_own_batches_open(&question.link->reply, &r) &&

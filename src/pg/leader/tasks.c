@@ -62,10 +62,15 @@ has_prepared_transactions(void)
 	return found;
 }
 
-/* Return whether all commits that began in an earlier election state are captured. */
+/*
+ * Return whether all commits that began in an earlier election state are captured, and capture has
+ * stopped sending early.
+ */
 static bool
 commits_are_captured(RpNode *node)
 {
+	RpCaptureProgress capture;
+
 	if (XLogRecPtrIsInvalid(task.barrier))
 	{
 		if (rp_sessions_committing(task.state == P2P_ELECTION_PAUSING) != NIL ||
@@ -75,7 +80,8 @@ commits_are_captured(RpNode *node)
 		task.barrier = rp_barrier_insert();
 		rp_commit_publish(node, task.barrier);
 	}
-	return rp_captured_lsn(node) >= task.barrier;
+	capture = rp_capture_progress(node);
+	return capture.captured_lsn >= task.barrier && !capture.sends_early;
 }
 
 static void

@@ -80,7 +80,7 @@ void rp_log_append_batch(RpLogWriter *writer, const P2pBatch *batch, const void 
 void rp_log_append_position(RpLogWriter *writer, const P2pPosition *position);
 /*
  * Maximum number of batches in the node's own log that capture has published but not yet flushed.
- * See capture/batch.c.
+ * See capture/publish.c.
  */
 #define RP_UNSYNCED_BATCHES 2048
 

@@ -12,7 +12,7 @@
  * If a server differs: no buffer has the address of the wanted page. Capture then reads only what
  * is flushed, and commits on a leader take one flush longer.
  *
- * Test: "wal_buffers" in t/server/private_state.pl.
+ * Test: t/leader/early_batches.pl.
  */
 #include "postgres.h"
 

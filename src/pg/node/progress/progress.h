@@ -76,6 +76,7 @@ typedef struct RpCaptureProgress
 	uint64 schema_seq;            /* no local transaction after this seq has changed the schema */
 	uint64 led_seq;               /* last local transaction that names a tenure, or 0 */
 	uint64 led_tenure;
+	bool sends_early;    /* a crash would leave a reserve */
 	P2pReserve reserve;  /* gossip writes its regained_seq */
 	P2pStamp last_stamp; /* greatest stamp that capture has assigned */
 	P2pStamp own_time;   /* greatest stamp that was taken from this node's own clock */
