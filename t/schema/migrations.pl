@@ -6,7 +6,7 @@ use Replp2p;
 use Replp2p::Cases;
 use Test::More;
 
-cases([qw(a b c)], { conf => "replp2p.conflict_warning = 0\n" },
+cases([qw(a b c)], { conf => "replp2p.conflict_warning = 0\nreplp2p.ddl_lock_timeout = 60s\n" },
 	'Migrations run while all nodes are written to, and no acknowledged row is missing' => sub {
 		my ($g) = @_;
 

@@ -123,25 +123,11 @@ sequence_continue(const FilledColumn *column)
 		rp_raise_note(relation, last);
 }
 
-static bool
-is_received_from(Oid table, const char *partner)
-{
-	const ListCell *cell;
-
-	foreach(cell, rp_table_feeds(table))
-	{
-		const RpFeed *feed = lfirst(cell);
-
-		if (feed->direction == RP_RECEIVE && strcmp(feed->partner, partner) == 0)
-			return true;
-	}
-	return false;
-}
-
 void
 rp_feed_sequences_continue(Oid table, const char *partner)
 {
-	const List *columns = is_received_from(table, partner) ? filled_columns(table) : NIL;
+	const List *columns =
+		rp_table_feed(table, partner, RP_RECEIVE) != NULL ? filled_columns(table) : NIL;
 	const ListCell *cell;
 
 	if (columns == NIL)
