@@ -120,7 +120,8 @@ p2p_elector_is_outrun(const P2pElector *e)
 	bool is_outrun = false;
 
 	for (uint32_t i = 0; i < e->npeers && e->leads; i++)
-		is_outrun |= e->peers[i].length > p2p_vector_get(&e->reach, &e->self);
+		is_outrun |= e->peers[i].term == e->record.config.term &&
+					 e->peers[i].length > p2p_vector_get(&e->reach, &e->self);
 	return is_outrun;
 }
 

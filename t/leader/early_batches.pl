@@ -14,7 +14,9 @@ my $g = Replp2p->group([qw(a b c)], conf => "${LEADER_CONF}autovacuum = off\n", 
 CREATE TABLE item (id int PRIMARY KEY, n int UNIQUE); INSERT INTO item SELECT i, i FROM generate_series(1, 100) i;
 CREATE TABLE log (n int); ALTER TABLE log REPLICA IDENTITY FULL;
 CREATE TABLE holder (id int PRIMARY KEY);
+CREATE TABLE cart (id serial PRIMARY KEY); CREATE TABLE placed (id int PRIMARY KEY);
 SQL
+$g->sql('a', q{SELECT replp2p.set_writable('cart', 'anywhere'), replp2p.set_placement('placed', nodes => '{a}')});
 my $rows = q{SELECT (SELECT string_agg(id || '=' || n, ' ' ORDER BY id) FROM item WHERE id <> n OR id > 100),
 	(SELECT count(*) FROM item WHERE id <= 100), (SELECT string_agg(n::text, ' ' ORDER BY n) FROM log)};
 my $members = 'SELECT string_agg(node_name || epoch, $$ $$ ORDER BY node_name) FROM replp2p.stat_members';
@@ -137,6 +139,16 @@ is($g->sql(leader_await($g, 'a'), 'INSERT INTO log VALUES (6); SELECT count(*) F
 $g->node('c')->start;
 all_have('1=-1 3=-3 101=-101|99|1 3 4 6', 'the lost transaction is void then');
 
+foreach my $table (qw(cart placed))
+{
+	a_leads();
+	ok(!crash_try([], "INSERT INTO $table VALUES (" . ($table eq 'cart' ? 'DEFAULT' : 1) . ')'),
+		"a flushes first if a rewind could not restore what it has written: $table");
+	$g->node('a')->start;
+	all_follow($g);
+}
+
+a_leads();
 my $seq = $g->seq('a');
 $g->restart('a', 'fast');
 all_follow($g);

@@ -17,6 +17,7 @@
  * when the node stops leading, or capture exits. So a clean restart gives no reserve.
  *
  * A change of our own tables is never early: some of these count even if their transaction is void.
+ * Nor is a commit for which its client says so (leader/commit.c).
  *
  * Called by capture.c. publish.c sends the batches.
  */

@@ -57,7 +57,8 @@ static bool
 may_send_early(const RpCapture *capture)
 {
 	return capture->early_tenure != 0 && capture->has_read_start && !capture->awaits_flush &&
-		   p2p_reserve_covers(capture->published_seq, capture->seq);
+		   p2p_reserve_covers(capture->published_seq, capture->seq) &&
+		   pg_atomic_read_u32(&capture->node->leadership->flushing_first) == 0;
 }
 
 void

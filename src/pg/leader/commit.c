@@ -38,19 +38,23 @@
 #include "node/progress/sync_state.h"
 #include "node/subjects/anchors.h"
 #include "node/workers/worker.h"
+#include "placement/shell.h"
 #include "schema/send/outgoing.h"
 #include "server/interrupts.h"
+#include "server/processes.h"
 #include "support/crashpoint.h"
 #include "support/wait.h"
 #include "sync/demand.h"
+#include "tables/placement_label.h"
 #include "wal/wal_note.h"
 
 #define LOOK_MS 20
 /* The votes stay prompt for so long, because the next schema change often follows. */
 #define ASK_US 200000
 
-static RpNode *node = NULL; /* set while this session counts as committing */
-static uint64 tenure;       /* of that commit, or 0 */
+static RpNode *node = NULL;        /* set while this session counts as committing */
+static uint64 tenure;              /* of that commit, or 0 */
+static bool flushes_first = false; /* it counts in RpLeadership.flushing_first */
 
 static volatile sig_atomic_t is_shielded = false;
 static volatile sig_atomic_t was_canceled = false;
@@ -190,6 +194,31 @@ commit_begin(bool prepares)
 		rp_commit_level_set("local");
 }
 
+static bool
+writes_placed_table(void)
+{
+	const ListCell *cell;
+
+	foreach(cell, rp_placements_exist() ? rp_own_written_relations() : NIL)
+	{
+		if (rp_table_is_placed(lfirst_oid(cell)))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Keep capture from sending this commit early. If a crash took it from this node, no rewind would
+ * restore the position of a divided sequence, or the rows of a placed table.
+ */
+static void
+flush_first_begin(void)
+{
+	Assert(tenure != 0 && !flushes_first);
+	flushes_first = true;
+	(void) pg_atomic_fetch_add_u32(&node->leadership->flushing_first, 1);
+}
+
 /* Let the client have its answer only if the commit is chosen. No ERROR is possible any more. */
 static void
 chosen_await(void)
@@ -217,6 +246,9 @@ commit_end(void)
 	rp_demand_end();
 	if (node == NULL)
 		return;
+	if (flushes_first)
+		(void) pg_atomic_fetch_sub_u32(&node->leadership->flushing_first, 1);
+	flushes_first = false;
 	node = NULL;
 	tenure = 0;
 	is_shielded = false;
@@ -234,7 +266,8 @@ rp_leader_xact_event(XactEvent event)
 	if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE)
 	{
 		commit_begin(event == XACT_EVENT_PRE_PREPARE);
-		rp_ids_commit(tenure);
+		if (!rp_ids_commit(tenure) || (tenure != 0 && writes_placed_table()))
+			flush_first_begin();
 	}
 }
 

@@ -272,9 +272,10 @@ rp_ids_tenure_require(void)
 	needs_tenure = true;
 }
 
-void
+bool
 rp_ids_commit(uint64 tenure)
 {
+	bool are_bounded = true;
 	bool has_xid = TransactionIdIsValid(GetTopTransactionIdIfAny());
 	ListCell *cell;
 
@@ -287,8 +288,10 @@ rp_ids_commit(uint64 tenure)
 		draws_check();
 	if (tenure != 0)
 		unbounded_adopt(rp_node_current()->leadership);
-	foreach(cell, tenure != 0 && rp_led_exist() ? rp_sequences_used() : NIL)
-		rp_bound_renew(lfirst_oid(cell));
+	foreach(cell, tenure != 0 ? rp_sequences_used() : NIL)
+		are_bounded &= (rp_led_exist() && rp_bound_renew(lfirst_oid(cell))) ||
+					   rp_sequence_is_local(lfirst_oid(cell));
+	return are_bounded;
 }
 
 void

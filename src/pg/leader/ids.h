@@ -28,8 +28,9 @@ void rp_ids_schema_follow(void);
 void rp_ids_tenure_require(void);
 /*
  * Call this when the commit is allowed by the election state. tenure is that of the commit, or 0.
+ * Returns false if it has a tenure, and has drawn from a divided sequence.
  */
-void rp_ids_commit(uint64 tenure);
+bool rp_ids_commit(uint64 tenure);
 /* Call this at the end of a transaction. */
 void rp_ids_forget(void);
 

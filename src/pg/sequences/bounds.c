@@ -160,16 +160,16 @@ renewal_begin(Oid relation, RpLed *led)
 }
 
 /* A command has changed the state on the other nodes, too. Its lock keeps other senders away. */
-void
+bool
 rp_bound_renew(Oid relation)
 {
 	bool is_altered = rp_sequence_is_altered(relation);
 	Margin margin;
-	RpLed led;
+	RpLed led = {0};
 
 	if (is_altered ? !rp_led_read(relation, &led) || !led.is_whole || rp_sequence_is_local(relation)
 				   : !renewal_begin(relation, &led))
-		return;
+		return led.is_whole;
 	margin = margin_read(relation);
 	if (!is_altered && !is_within(&led, led.bound, &margin))
 	{
@@ -180,6 +180,7 @@ rp_bound_renew(Oid relation)
 	led.is_called = margin.is_called;
 	rp_led_store(&led);
 	rp_mark_send_led(&led, RP_MARK_BOUND);
+	return true;
 }
 
 void

@@ -16,8 +16,11 @@ bool rp_sequence_is_altered(Oid relation);
 /* Return whether a sequence is gone, is not logged, or belongs to an excluded table. */
 bool rp_sequence_is_local(Oid relation);
 
-/* Before a commit on the leader: send a new bound of a used sequence, if it needs one. */
-void rp_bound_renew(Oid relation);
+/*
+ * Before a commit on the leader: send a new bound of a used sequence, if it needs one. Returns
+ * whether the sequence is whole, and so has a bound.
+ */
+bool rp_bound_renew(Oid relation);
 /* Return whether a whole sequence has not passed its bound. */
 bool rp_bound_holds(const RpLed *led);
 /* Let a whole sequence continue at its bound. */

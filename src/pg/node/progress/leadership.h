@@ -44,8 +44,9 @@ typedef struct RpLeadership
 	pg_atomic_uint64 early_tenure; /* capture may send batches before their flush; or 0 */
 	volatile bool awaits_capture;  /* the next own transaction needs no further vote */
 
-	pg_atomic_uint64 chosen_lsn; /* the commits up to here are chosen; raised by sync/acked.c */
-	pg_atomic_uint64 first_xid;  /* a snapshot with a lower xmax is older than the tenure */
+	pg_atomic_uint64 chosen_lsn;     /* the commits up to here are chosen; raised by sync/acked.c */
+	pg_atomic_uint32 flushing_first; /* running commits that must not be sent early */
+	pg_atomic_uint64 first_xid;      /* a snapshot with a lower xmax is older than the tenure */
 	pg_atomic_uint64 capture_us; /* when capture last worked, while an election runs; monotonic */
 	pg_atomic_uint64 sync_us;    /* the same for the sync worker */
 	pg_atomic_uint64 asks_until_us; /* commits of schema changes want prompt votes until then */
