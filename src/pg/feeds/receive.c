@@ -434,6 +434,8 @@ reply_write(void *arg)
 	state = rp_feed_state_read(partner->id);
 	if (state->round != ticket->round)
 		return;
+	if (state->round == 0)
+		rp_waiting_inherit(partner);
 	rp_outlines_begin(definitions);
 	if (receiving->reply->kind == P2P_FEED_ANSWER)
 		answer_write(receiving, partner, state);

@@ -235,19 +235,18 @@ rp_feed_state_store(int64 partner_id, RpReceiverState *state, const List *droppe
 	}
 }
 
-/* refresh_feed() gives a partner another id, but the sender cannot send own values again. */
-static void
-own_values_inherit(const RpPartner *partner)
+#define OF_FORMER_ID "partner_id <> $1 AND key_values -> '' ->> 'partner' = $2"
+
+void
+rp_waiting_inherit(const RpPartner *partner)
 {
 	RpArg args[] = {rp_arg_int8(partner->id), rp_arg_text(partner->name)};
 
-	(void) state_execute("INSERT INTO " RP_FEEDS_SCHEMA
-						 ".waiting SELECT $1, schema_name, table_name,"
-						 " key_hash, key, key_values, reason, since FROM " RP_FEEDS_SCHEMA
-						 ".waiting"
-						 " WHERE partner_id <> $1 AND key_values -> '' ->> 'partner' = $2"
-						 " ON CONFLICT DO NOTHING",
-						 SPI_OK_INSERT, args, lengthof(args));
+	if (state_execute("INSERT INTO " RP_FEEDS_SCHEMA ".waiting SELECT $1, schema_name, table_name,"
+					  " key_hash, key, key_values, reason, since FROM " RP_FEEDS_SCHEMA ".waiting"
+					  " WHERE " OF_FORMER_ID " ON CONFLICT DO NOTHING",
+					  SPI_OK_INSERT, args, lengthof(args)) > 0)
+		(void) rows_delete("waiting", OF_FORMER_ID, args, lengthof(args));
 }
 
 /* No table has an own digest of zeros, so the next request asks for its description. */
@@ -282,7 +281,7 @@ rp_feed_state_sweep(const RpFeedDefinitions *definitions)
 		if (partner->feeds[RP_RECEIVE] == NIL)
 			continue;
 		ids[n++] = Int64GetDatum(partner->id);
-		own_values_inherit(partner);
+		rp_waiting_inherit(partner);
 	}
 	receiving.value = PointerGetDatum(
 		construct_array(ids, n, INT8OID, sizeof(int64), FLOAT8PASSBYVAL, TYPALIGN_DOUBLE));

@@ -126,5 +126,10 @@ typedef struct RpOldWaiting
 
 /* Count the keys that have begun to wait before a time. */
 RpOldWaiting rp_waiting_before(int64 partner_id, TimestampTz time);
+/*
+ * Move the waiting keys with own values from the former ids of a partner. refresh_feed() gives it
+ * another id, but the sender cannot send these values again. Call this before its first round.
+ */
+void rp_waiting_inherit(const RpPartner *partner);
 
 #endif /* RP_FEEDS_STATE_H */
