@@ -14,6 +14,7 @@ my $g = Replp2p->group([qw(a b c)], conf => "${LEADER_CONF}autovacuum = off\n", 
 CREATE TABLE item (id int PRIMARY KEY, n int UNIQUE); INSERT INTO item SELECT i, i FROM generate_series(1, 100) i;
 CREATE TABLE log (n int); ALTER TABLE log REPLICA IDENTITY FULL;
 CREATE TABLE holder (id int PRIMARY KEY);
+CREATE TABLE document (id int PRIMARY KEY, n int, body text); ALTER TABLE document ALTER body SET STORAGE EXTERNAL;
 CREATE TABLE cart (id serial PRIMARY KEY); CREATE TABLE placed (id int PRIMARY KEY);
 SQL
 $g->sql('a', q{SELECT replp2p.set_writable('cart', 'anywhere'), replp2p.set_placement('placed', nodes => '{a}')});
@@ -153,6 +154,18 @@ my $seq = $g->seq('a');
 $g->restart('a', 'fast');
 all_follow($g);
 cmp_ok($g->seq('a'), '<', $seq + $RESERVE_SEQS, 'a clean restart skips no seqs');
+
+# Capture reads an unchanged value again at the commit. By then its page can have left the buffers without a flush.
+# A reload wakes capture, which so follows the transaction page by page.
+$g->node('a')->append_conf('postgresql.conf', "wal_buffers = 32kB\nfsync = on");
+$g->restart('a', 'fast');
+a_leads();
+$g->sql('a', q{INSERT INTO document SELECT i, 0, repeat('x', 3000) FROM generate_series(1, 30) i});
+my $page = q{INSERT INTO document SELECT max(id) + 1, 0, repeat('x', 7000) FROM document; SELECT pg_reload_conf();};
+$g->sql('a', join '', map { "BEGIN; UPDATE document SET n = 1 WHERE id = $_;" . $page x 6 . 'COMMIT;' } 1 .. 30);
+$g->sync;
+is($g->sql('b', 'SELECT sum(n * length(body)) FROM document'), 90_000, 'capture finds a value whose WAL buffer is used again');
+
 is($g->sql('a', 'SELECT * FROM replp2p.verify()'), '', 'verify() finds nothing');
 is($g->sql('a', $members), $members_before, 'no node has joined again');
 is($g->findings($_, 'own_log'), '', "$_ is not taken for a restored backup") foreach $g->names;

@@ -34,6 +34,7 @@
 #include "access/heaptoast.h"
 #include "access/htup_details.h"
 #include "access/toast_internals.h"
+#include "access/xlog.h"
 #include "catalog/pg_index.h"
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
@@ -71,12 +72,14 @@ rp_decode_toast_expect(const RpNotedValue *value, TransactionId xid)
 }
 
 static struct varlena *
-note_read(XLogRecPtr lsn)
+note_read(const RpCapture *capture, XLogRecPtr lsn)
 {
 	XLogReaderState *reader = rp_wal_reader_open(lsn);
 	struct varlena *value;
 	RpWalNote note;
 
+	/* capture may have read the note ahead, from a buffer that the server has reused since */
+	XLogFlush(capture->decoding->reader->EndRecPtr);
 	if (!rp_wal_record_read(reader, CurrentMemoryContext) || !rp_wal_note_parse(reader, &note) ||
 		note.kind != RP_WAL_NOTE_VALUE)
 		elog(ERROR, "the WAL has no TOAST value at %X/%X", LSN_FORMAT_ARGS(lsn));
@@ -173,7 +176,7 @@ rp_decode_toast_resolve(RpCapture *capture, RpDecodeColumn *column, Datum *value
 		sent->way = RP_UNCHANGED_REFERENCE;
 		return;
 	}
-	stored = note != NULL && !XLogRecPtrIsInvalid(note->lsn) ? note_read(note->lsn)
+	stored = note != NULL && !XLogRecPtrIsInvalid(note->lsn) ? note_read(capture, note->lsn)
 															 : table_read(external, !is_spooled);
 	sent->anchor.size = (uint32) external.va_rawsize;
 	sent->way = stored == NULL ? RP_UNCHANGED_OMITTED
