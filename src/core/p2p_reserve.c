@@ -24,7 +24,7 @@
  * placeholder that another node gets is void. oslo keeps its 43, which is void too, and continues
  * with the placeholder 44. No log is truncated, and no seq ever has two different transactions.
  *
- * Called by p2p_elector.c, p2p_terms.c and src/pg. contrib/sim/terms breaks each rule.
+ * Called by p2p_elector.c, p2p_terms.c and src/pg. contrib/sim/terms models these rules.
  */
 #include "p2p_reserve.h"
 
